@@ -13,7 +13,8 @@ from ...games.metadata.grid import PRESENT
 from ...topology._support.ignored import warn_caller
 from ...topology._support.notes import Note
 from ...topology._support.values.blocks import blocks_of
-from .protocol import Array, Source, State, contributing, has_numeric_target
+from .numerics import normalised
+from .protocol import Array, Mask, Matrix, Source, State, contributing, has_numeric_target
 from .sampling import row_weights
 
 type Arrays = Mapping[str, NDArray[Any]]
@@ -226,7 +227,7 @@ def one_hot_width(variable: Variable) -> int:
     return variable.size * (variable.categories or 1)
 
 
-def number_columns(variables: Sequence[Variable]) -> NDArray[np.bool_]:
+def number_columns(variables: Sequence[Variable]) -> Mask:
     """Returns which of the `one_hot_columns` of the variables hold real values or counts."""
     return np.repeat([v.kind in ("real", "count") for v in variables], list(map(one_hot_width, variables)))
 
@@ -264,7 +265,7 @@ def _report_unscaled(name: str, *, has_budget: bool | None) -> None:
 class Examples(NamedTuple):
     """Labelled training rows: `inputs` `[n, *shape]`, `targets` `[n]`, and `weights` `[n]`, which sum to 1."""
 
-    inputs: NDArray[np.float32]
+    inputs: Matrix
     targets: NDArray[Any]
     weights: Array
 
@@ -344,18 +345,19 @@ class Inputs:
 
     def fit_scaling(self, labelled: Sequence[Source]) -> None:
         """Sets the means and scales from labelled sources."""
+        weights = normalised(row_weights(labelled))
         if self.is_numeric:
             targets = self._targets(labelled)
-            weights = _row_shares(labelled)
             mean = weights @ targets
-            self._set_target_scaling(mean, weights @ (targets - mean) ** 2)
+            self.target_mean = float(mean)
+            self.target_deviation = math.sqrt(weights @ (targets - mean) ** 2)
         if self._unscaled:
             return
         if self._array:
             self._set_scaling(*_array_moments(labelled, self._variables[0].name))
             return
         inputs = self._raw([s.batch for s in labelled])
-        known = _row_shares(labelled)[:, None] * ~np.isnan(inputs)
+        known = weights[:, None] * ~np.isnan(inputs)
         known /= np.maximum(known.sum(axis=0), np.finfo(np.float64).tiny)
         mean = np.nansum(known * inputs, axis=0)
         self._set_scaling(mean, np.nansum(known * (inputs - mean) ** 2, axis=0))
@@ -363,7 +365,8 @@ class Inputs:
     def use_moments(self, moments: Mapping[str, Moments]) -> None:
         """Sets the means and scales from the moments of the variables. One without any is not scaled."""
         if self.is_numeric and self.label in moments:
-            self._set_target_scaling(moments[self.label].mean.item(), moments[self.label].variance.item())
+            self.target_mean = moments[self.label].mean.item()
+            self.target_deviation = math.sqrt(moments[self.label].variance.item())
         if self._unscaled:
             return
         columns = []
@@ -375,9 +378,9 @@ class Inputs:
     def examples(self, labelled: Sequence[Source]) -> Examples:
         """Returns the encoded rows of labelled sources."""
         inputs = self._standardised(self._raw([s.batch for s in labelled]))
-        return Examples(inputs, self._targets(labelled), _row_shares(labelled))
+        return Examples(inputs, self._targets(labelled), normalised(row_weights(labelled)))
 
-    def encode(self, batch: Batch) -> NDArray[np.float32]:
+    def encode(self, batch: Batch) -> Matrix:
         """Returns the encoded rows, `[n, *shape]`. Raises `SpaceError` if they have none of the input variables."""
         if not self._has(batch):
             raise SpaceError(f"got rows over {', '.join(batch.space.names)}, expected {self._variables[0].name}")
@@ -399,10 +402,6 @@ class Inputs:
     def _targets(self, labelled: Sequence[Source]) -> NDArray[Any]:
         values = np.concatenate([source.batch[self.label] for source in labelled])
         return values.astype(np.float64 if self.is_numeric else np.int64)
-
-    def _set_target_scaling(self, mean: float, variance: float) -> None:
-        self.target_mean = float(mean)
-        self.target_deviation = float(np.sqrt(variance))
 
     def _set_scaling(self, mean: Array, variance: Array) -> None:
         if len(self.shape) > 1:
@@ -433,7 +432,7 @@ class Inputs:
             return columns
         return np.where(rows[gap.name][:, None] == PRESENT, columns, np.nan)
 
-    def _standardised(self, raw: NDArray[Any]) -> NDArray[np.float32]:
+    def _standardised(self, raw: NDArray[Any]) -> Matrix:
         if self._unscaled:
             return raw
         if self._array:
@@ -454,13 +453,3 @@ def _array_moments(sources: Sequence[Source], name: str) -> tuple[Array, Array]:
     rows = sum(map(len, chunks))
     mean = np.sum([x.sum(axis=0, dtype=np.float64) for x in chunks], axis=0) / rows
     return mean, np.sum([((x - mean) ** 2).sum(axis=0) for x in chunks], axis=0) / rows
-
-
-def _row_shares(sources: Sequence[Source]) -> Array:
-    weights = row_weights(sources)
-    return np.asarray(weights / weights.sum())
-
-
-def not_trained() -> ValueError:
-    """Returns the error for a model that is used before its first call of `learn`."""
-    return ValueError("this model has not been trained yet; call learn or load first")

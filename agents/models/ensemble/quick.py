@@ -2,18 +2,17 @@
 
 import math
 import warnings
-from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, final
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ..protocol import Array
+from ..protocol import Array, Matrix
 from ..seeding import draw_seed
 from .committee import probabilities
 from .discriminant import Rows
-from .members import Forest, Matrix, Network
+from .members import Forest, Network
 from .scaling import Scaling, limits_of, within
 
 _PENALTIES = np.logspace(-2, 3.5, 23)
@@ -72,15 +71,6 @@ class QuickPair:
             return np.stack([within(self.limits, linear), self.forest(scaled)], axis=-1)
         result[:, self.constant > 0] = np.stack([probabilities(linear), self.forest(scaled)], axis=-1)
         return result
-
-    @staticmethod
-    def load(state: Mapping[str, Any] | None) -> QuickPair | None:
-        """Restores a pair from `dataclasses.asdict` of it."""
-        if state is None:
-            return None
-        kinds = {"scaling": Scaling, "linear": Network, "forest": Forest}
-        parts = {name: kind(**state[name]) for name, kind in kinds.items() if state[name] is not None}
-        return QuickPair(**{**state, **parts})
 
 
 def _linear(scaled: Matrix, plain: Array, y: NDArray[Any], classes: int) -> Network:

@@ -3,8 +3,8 @@
 import numpy as np
 from scipy.linalg import qr
 
-from ..protocol import Array
-from .columns import Indices, Matrix
+from ..numerics import normalised
+from ..protocol import Array, Indices, Matrix
 
 _DIMENSIONS, _SAMPLED_ROWS, _ITERATIONS = 30, 600, 10
 """k-means takes this many iterations in this many principal components, which are estimated from a sample of rows."""
@@ -24,7 +24,7 @@ def partition(x: Matrix, weights: Array, k: int, fewest: float, rng: np.random.G
     """
     if k <= 1:
         return [np.arange(len(x))]
-    shares = weights / weights.sum()
+    shares = normalised(weights)
     sample = x[rng.choice(len(x), _SAMPLED_ROWS, p=shares)]
     mean = sample.mean(axis=0)
     if x.shape[1] > _DIMENSIONS:
@@ -64,14 +64,11 @@ def principal_factors(centred: Matrix, rank: int, rng: np.random.Generator, *, i
         basis = rng.standard_normal((len(centred), rank + _OVERSAMPLING), np.float32)
         gram = centred @ centred.T if len(centred) < _SMALL_GRAM else None
         for _ in range(iterations):
-            basis = _orthonormal(centred @ (centred.T @ basis) if gram is None else gram @ basis)
+            product = centred @ (centred.T @ basis) if gram is None else gram @ basis
+            basis = np.asarray(qr(product, overwrite_a=True, mode="economic", check_finite=False)[0], np.float32)
         centred = basis.T @ centred
     vectors = np.linalg.eigh(centred @ centred.T).eigenvectors
     return np.asarray(vectors[:, : -rank - 1 : -1].T @ centred)
-
-
-def _orthonormal(vectors: Matrix | Array) -> Matrix:
-    return np.asarray(qr(vectors, overwrite_a=True, mode="economic", check_finite=False)[0], np.float32)
 
 
 def effective_rows(weights: Array) -> float:
@@ -80,4 +77,4 @@ def effective_rows(weights: Array) -> float:
     >>> effective_rows(np.array([0.5, 0.5, 0.0]))
     2.0
     """
-    return float(1 / ((weights / weights.sum()) ** 2).sum())
+    return float(1 / ((normalised(weights)) ** 2).sum())

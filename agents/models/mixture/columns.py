@@ -9,11 +9,9 @@ from numpy.typing import NDArray
 
 from ....games import Batch, Variable
 from ..encoding import standardising
-from ..protocol import Array, State
+from ..numerics import slices_of
+from ..protocol import Array, Indices, Mask, Matrix
 from .tails import Tails
-
-type Matrix = NDArray[np.float32]
-type Indices = NDArray[np.int64]
 
 CODES = 256
 """The number of values that an entry of a quantile table can take, since it is stored in one byte."""
@@ -97,14 +95,6 @@ class Scale:
         spread = np.where(varies, np.maximum(sample.std(axis=0), (high - low) / 8), 1.0)
         return Scale(centre, spread, np.empty(0), grid, whole, non_negative, tails)
 
-    @staticmethod
-    def load(state: State) -> Scale:
-        """Returns the scale that a result of `dataclasses.asdict` describes."""
-        fields = dict(state)
-        if fields.get("tails") is not None:
-            fields["tails"] = Tails(**fields["tails"])
-        return Scale(**fields)
-
     def restored(self, standardised: Matrix) -> Array:
         """Returns the values `[n, size]` of a continuous variable in their own units, rounded like the real ones."""
         values: Array = standardised.astype(np.float64) * self.spread + self.centre
@@ -134,17 +124,14 @@ class Columns:
     scales: tuple[Scale, ...]
 
     def __iter__(self) -> Iterator[tuple[Variable, Scale, slice]]:
-        start = 0
-        for variable, scale in zip(self.variables, self.scales, strict=True):
-            yield variable, scale, slice(start, start + variable.size)
-            start += variable.size
+        return zip(self.variables, self.scales, slices_of(v.size for v in self.variables), strict=True)
 
     @property
     def size(self) -> int:
         """The number of columns d."""
         return sum(v.size for v in self.variables)
 
-    def mask(self, names: Container[str]) -> NDArray[np.bool_]:
+    def mask(self, names: Container[str]) -> Mask:
         """Returns which columns belong to the named variables, `[d]`."""
         return np.repeat([v.name in names for v in self.variables], [v.size for v in self.variables])
 

@@ -12,13 +12,13 @@ Sources: Friedman, *Regularized Discriminant Analysis*, 1989; Mika et al., *Fish
 from typing import NamedTuple
 
 import numpy as np
-from numpy.typing import NDArray
 from scipy.linalg import cho_factor, cho_solve
 
 from ....games import Batch
-from ..protocol import Array
+from ..conditional_gaussian import ClassGaussians
+from ..protocol import Array, Indices, Mask, Matrix
 from .clustering import principal_factors
-from .columns import Columns, Indices, Matrix
+from .columns import Columns
 from .mixture import Mixture
 
 _SHRINKAGE = 0.2
@@ -69,7 +69,7 @@ class Discriminant:
         classes: the classes that the mixture has, in the order of the scores.
     """
 
-    def __init__(self, mixture: Mixture, seen: NDArray[np.bool_]) -> None:
+    def __init__(self, mixture: Mixture, seen: Mask) -> None:
         rng = np.random.default_rng(0)
         self._columns = mixture.columns
         self._seen = seen
@@ -94,7 +94,7 @@ class Discriminant:
         self._quadratic = None
         has_enough_samples = per_class >= 2 * samples.shape[1]
         if has_enough_samples and _graded(mixture.columns)[seen].sum() >= _FEWEST_QUADRATIC:
-            self._quadratic = _QuadraticRule.of(samples, labels)
+            self._quadratic = _quadratic_rule(samples, labels)
 
     def scores(self, batch: Batch) -> Array:
         """Returns log p(row | class), `[n, classes]`, up to a constant for each row."""
@@ -103,7 +103,7 @@ class Discriminant:
         scores = (self._linear.scores(x) + self._kernel.scores(self._features(projected))) / 2
         if self._quadratic is None:
             return scores
-        return (scores + self._quadratic.scores(projected)) / 2
+        return (scores + self._quadratic.log_joint(projected.astype(float), np.arange(projected.shape[1]))) / 2
 
     def _centred(self, standardised: Matrix) -> Matrix:
         seen = standardised if self._seen.all() else standardised.compress(self._seen, axis=1)
@@ -142,27 +142,14 @@ class _LinearRule(NamedTuple):
         return np.asarray(x @ self.weights.astype(np.float32) + self.offsets)
 
 
-class _QuadraticRule(NamedTuple):
-    """The discriminant of Gaussians with `means`, `[classes, k]`, and Cholesky factors `roots`, `[classes, k, k]`."""
-
-    means: Array
-    roots: Array
-
-    @staticmethod
-    def of(samples: Matrix, labels: Indices) -> _QuadraticRule:
-        groups = [samples[labels == c].astype(np.float64) for c in range(labels.max() + 1)]
-        covariances = np.stack([np.cov(group.T) for group in groups])
-        common = covariances.mean(axis=0)
-        prior = _POOLING * common + np.diag(_QUADRATIC_RIDGE * common.diagonal() + _FLOOR)
-        roots = np.linalg.cholesky((1 - _POOLING) * covariances + prior)
-        return _QuadraticRule(np.stack([group.mean(axis=0) for group in groups]), roots)
-
-    def scores(self, x: Matrix) -> Array:
-        scores = np.empty((len(x), len(self.means)))
-        for c, (mean, root) in enumerate(zip(self.means, self.roots, strict=True)):
-            whitened = (x - mean) @ np.linalg.inv(root).T
-            scores[:, c] = -(whitened**2).sum(axis=1) / 2 - np.log(root.diagonal()).sum()
-        return scores
+def _quadratic_rule(samples: Matrix, labels: Indices) -> ClassGaussians:
+    """Returns a Gaussian for each class, whose covariance is shrunk towards that of all classes."""
+    groups = [samples[labels == c].astype(np.float64) for c in range(labels.max() + 1)]
+    covariances = np.stack([np.cov(group.T) for group in groups])
+    common = covariances.mean(axis=0)
+    prior = _POOLING * common + np.diag(_QUADRATIC_RIDGE * common.diagonal() + _FLOOR)
+    means = np.stack([group.mean(axis=0) for group in groups])
+    return ClassGaussians(np.ones(len(groups)), means, (1 - _POOLING) * covariances + prior)
 
 
 def _samples_per_class(mixture: Mixture, classes: int, axes: int) -> int:
@@ -172,7 +159,7 @@ def _samples_per_class(mixture: Mixture, classes: int, axes: int) -> int:
     return max(int(min(wanted, most)) // classes, _FEWEST_SAMPLES_PER_CLASS)
 
 
-def _graded(columns: Columns) -> NDArray[np.bool_]:
+def _graded(columns: Columns) -> Mask:
     """Returns the mask of all columns but the flags and small counts of vectors, `[d]`."""
     graded = np.ones(columns.size, bool)
     for variable, scale, at in columns:
@@ -182,7 +169,7 @@ def _graded(columns: Columns) -> NDArray[np.bool_]:
     return graded
 
 
-def _moments(mixture: Mixture, class_of: Indices, within_class: Array, seen: NDArray[np.bool_]) -> _Moments:
+def _moments(mixture: Mixture, class_of: Indices, within_class: Array, seen: Mask) -> _Moments:
     """Returns the moments of the mixture, with all classes weighted equally."""
     assert mixture.shared is not None
     classes = class_of.max() + 1

@@ -11,10 +11,10 @@ from numpy.typing import ArrayLike, NDArray
 from ....games import Batch, Space, SpaceError
 from ....games.model_traits import ModelTags
 from ....games.variables.variable import is_text
-from ....topology._support.values.mappings import by_key
-from ..protocol import Array, Source, State, contributing, not_learned
-
-type Ids = NDArray[np.int64]
+from ....topology._support.values.counts import require_count
+from ....topology._support.values.mappings import by_key, only
+from ..numerics import normalised, totals_by
+from ..protocol import Array, Indices, Source, State, contributing, not_learned
 
 
 class NgramModel:
@@ -67,8 +67,7 @@ class NgramModel:
     def __init__(
         self, space: Space, *, order: int = 6, smoothing: float = 1.0, margin: int = 0, smooth_samples: bool = True
     ) -> None:
-        if not isinstance(order, int) or order < 2:
-            raise ValueError(f"order is {order!r}, expected a whole number of at least 2")
+        require_count("order is", order, least=2)
         if not 0 < smoothing < np.inf:
             raise ValueError(f"smoothing is {smoothing!r}, expected a number above 0")
         self.space, self._order, self._smoothing = space, order, float(smoothing)
@@ -130,8 +129,8 @@ class NgramModel:
         contexts, rows = self._learned(), self._spellings.encode(batch)
         p = np.full((len(rows), self._spellings.length + 1), np.nan)
 
-        def read(t: int, alive: Ids, ids: list[Ids]) -> Ids:
-            symbols: Ids = rows[alive, t]
+        def read(t: int, alive: Indices, ids: list[Indices]) -> Indices:
+            symbols: Indices = rows[alive, t]
             p[alive, np.where(symbols == contexts.end, -1, t)] = contexts.probabilities(ids, symbols, first=t == 0)
             return symbols
 
@@ -148,7 +147,7 @@ class NgramModel:
         of the scripts correspond one to one.
         """
         rows = self._whole_symbols(batch, rng)
-        given = {name: batch[name] for name in self.space.names if name in batch.space}
+        given = only(batch.arrays, self.space)
         return self.space.batch({**self._spellings.decode(rows), **given})
 
     def state(self) -> State:
@@ -189,17 +188,17 @@ class NgramModel:
             self._contexts = Contexts(rows, weights, self._base, self._order, self._smoothing, self._margin)
         return self._contexts
 
-    def _fit(self, rows: Ids, weights: ArrayLike) -> None:
+    def _fit(self, rows: Indices, weights: ArrayLike) -> None:
         self._words = _Words(rows, weights, self._spellings.end)
         self._contexts = None
 
-    def _whole_symbols(self, batch: Batch, rng: np.random.Generator) -> Ids:
+    def _whole_symbols(self, batch: Batch, rng: np.random.Generator) -> Indices:
         """Encodes rows as symbols, `[n, length]`, and imputes any missing spellings."""
         if all(v.name in batch.space for v in self.space):
             return self._spellings.encode(batch)
         return self._filled(batch, rng)[0]
 
-    def _filled(self, batch: Batch, rng: np.random.Generator) -> tuple[Ids, Array]:
+    def _filled(self, batch: Batch, rng: np.random.Generator) -> tuple[Indices, Array]:
         """Imputes the missing spellings of each row, letter by letter.
 
         Returns the completed rows as symbols, `[n, length]`, and the log-probability of each row's given letters,
@@ -210,7 +209,7 @@ class NgramModel:
         completions = self._spellings.completions(words, batch.space, contexts.symbols if contexts else [])
         total = np.zeros(len(words))
 
-        def draw(t: int, alive: Ids, ids: list[Ids]) -> Ids:
+        def draw(t: int, alive: Indices, ids: list[Indices]) -> Indices:
             row, symbols = _candidates(words[alive, t], completions)
             if contexts:
                 p = contexts.probabilities([numbers[row] for numbers in ids], symbols, first=t == 0)
@@ -223,7 +222,7 @@ class NgramModel:
 
         return self._walk(len(words), draw), total
 
-    def _walk(self, n: int, choose: Callable[[int, Ids, list[Ids]], Ids]) -> Ids:
+    def _walk(self, n: int, choose: Callable[[int, Indices, list[Indices]], Indices]) -> Indices:
         """Steps through n words from left to right, and returns their symbols, `[n, length]`.
 
         At each position t, the function `choose(t, alive, ids)` is called to get the next symbols. `alive` holds the
@@ -246,7 +245,7 @@ class NgramModel:
 class _Words:
     """Weighted rows of symbols, which are kept in the smallest type and without their padding."""
 
-    def __init__(self, rows: Ids, weights: ArrayLike, end: int) -> None:
+    def __init__(self, rows: Indices, weights: ArrayLike, end: int) -> None:
         self.weights = np.array(weights, np.float64)
         self._letters = rows[rows != end].astype(np.min_scalar_type(end))
         self._lengths = (rows != end).sum(axis=1)
@@ -259,7 +258,7 @@ class _Words:
         return rows
 
 
-def _candidates(given: Ids, completions: Mapping[int, Ids]) -> tuple[Ids, Ids]:
+def _candidates(given: Indices, completions: Mapping[int, Indices]) -> tuple[Indices, Indices]:
     """Lists the joint symbols that could complete the partial symbol of each row.
 
     A partial symbol has letters for only some of the spellings. `completions` maps each partial symbol to its candidate
@@ -269,13 +268,13 @@ def _candidates(given: Ids, completions: Mapping[int, Ids]) -> tuple[Ids, Ids]:
     distinct, which = np.unique(given, return_inverse=True)
     options = [completions[symbol] for symbol in distinct.tolist()]
     counts = np.array([len(some) for some in options])
-    begins = np.concatenate([[0], np.cumsum(counts)[:-1]])
+    begins = np.cumsum(counts) - counts
     rows = np.repeat(np.arange(len(given)), counts[which])
-    within = np.arange(len(rows)) - np.repeat(np.cumsum(counts[which]) - counts[which], counts[which])
-    return rows, np.concatenate(options)[begins[which][rows] + within]
+    within = np.arange(len(rows)) - np.searchsorted(rows, rows)
+    return rows, np.concatenate(options)[begins[which[rows]] + within]
 
 
-def _draw_one(row: Ids, p: Array, n: int, rng: np.random.Generator) -> tuple[Ids, Array]:
+def _draw_one(row: Indices, p: Array, n: int, rng: np.random.Generator) -> tuple[Indices, Array]:
     """Samples one candidate for each of n rows, with a probability that is proportional to its weight `p`.
 
     `row` has the row to which each candidate belongs. Returns the index of each row's chosen candidate, `[n]`, and the
@@ -327,7 +326,7 @@ class Contexts:
     """
 
     def __init__(
-        self, rows: NDArray[np.integer], weights: Array, base: Array, order: int, smoothing: float, margin: int = 0
+        self, rows: NDArray[np.integer], weights: Array, base: Array, order: int, smoothing: float, margin: int
     ) -> None:
         self._base, self._smoothing = base, smoothing
         self.size, self.end = len(base), len(base) - 1
@@ -345,7 +344,7 @@ class Contexts:
             if not here.any():  # no sequence is this long
                 break
             keys, place = np.unique(numbers[here] * radix + letters[here], return_inverse=True)
-            counts = np.bincount(place, mass[here], len(keys)).astype(np.float64)
+            counts = totals_by(place, mass[here])
             if depth == 0:  # the start symbol, which is never sampled
                 keys, counts = np.append(keys, self.size), np.append(counts, 0.0)
             self._depths.append(_Counts(keys, counts, radix, contexts=len(self._depths[-1].keys) if depth else 1))
@@ -358,17 +357,17 @@ class Contexts:
         self.symbols: list[int] = unigrams.keys[unigrams.counts > 0].tolist()  # the symbols seen, sorted
         self._ends = float(unigrams.counts[unigrams.keys == self.end].sum())
 
-    def start(self, n: int) -> list[Ids]:
+    def start(self, n: int) -> list[Indices]:
         """Returns the context indices of n sequences at their start, as one array `[n]` per context length."""
         empty = np.zeros(n, np.int64)
         return [empty, self._depths[0].find(empty, np.full(n, self.size))][: len(self._depths)]
 
-    def step(self, ids: Sequence[Ids], symbols: Ids) -> list[Ids]:
+    def step(self, ids: Sequence[Indices], symbols: Indices) -> list[Indices]:
         """Returns the context indices after appending one symbol to each sequence."""
         deeper = [table.find(numbers, symbols) for table, numbers in zip(self._depths[:-1], ids, strict=False)]
         return [np.zeros_like(symbols), *deeper]
 
-    def probabilities(self, ids: Sequence[Ids], symbols: Ids, *, first: bool) -> Array:
+    def probabilities(self, ids: Sequence[Indices], symbols: Indices, *, first: bool) -> Array:
         """Returns p(symbol | context) for each sequence, `[n]`.
 
         `ids` holds the context indices that `start` or `step` returned. `symbols` holds the next symbol of each
@@ -381,13 +380,13 @@ class Contexts:
         for depth, numbers in enumerate(ids):
             total, spread = self._masses(depth, numbers, no_end)
             place = self._depths[depth].find(numbers, symbols)
-            count = np.where(place >= 0, self._depths[depth].counts[np.maximum(place, 0)], 0.0)
+            count = np.where(place >= 0, self._depths[depth].counts[place], 0.0)
             if depth == 0 and no_end:
                 count = np.where(symbols == self.end, 0.0, count)
             p = np.where(total > 0, (count + spread * p) / np.where(total > 0, total + spread, 1.0), p)
         return p
 
-    def draw(self, ids: Sequence[Ids], rng: np.random.Generator, *, first: bool, smooth: bool = True) -> Ids:
+    def draw(self, ids: Sequence[Indices], rng: np.random.Generator, *, first: bool, smooth: bool) -> Indices:
         """Samples the next symbol of each sequence from p(· | context), `[n]`.
 
         The distribution is a mixture over context lengths. A context length is therefore sampled first, and then one of
@@ -411,17 +410,16 @@ class Contexts:
         left = symbols == _UNSEEN
         if left.any():
             law = np.where(np.arange(self.size) == self.end, 0.0, self._base) if no_end else self._base
-            symbols[left] = rng.choice(self.size, int(left.sum()), p=law / law.sum())
+            symbols[left] = rng.choice(self.size, int(left.sum()), p=normalised(law))
         return symbols
 
-    def _masses(self, depth: int, numbers: Ids, no_end: bool) -> tuple[Array, Array]:
+    def _masses(self, depth: int, numbers: Indices, no_end: bool) -> tuple[Array, Array]:
         """Returns the total count c(h) and the smoothing weight s·T(h) of each context h.
 
         `numbers` has the indices of the contexts. Both values are 0 for a context that was not seen in training.
         """
-        place = np.maximum(numbers, 0)
-        total = np.where(numbers >= 0, self._depths[depth].totals[place], 0.0)
-        kinds = self._depths[depth].kinds[place]
+        total = np.where(numbers >= 0, self._depths[depth].totals[numbers], 0.0)
+        kinds = self._depths[depth].kinds[numbers]
         if depth == 0 and no_end:
             total, kinds = total - self._ends, kinds - (self._ends > 0)
         return total, self._smoothing * kinds * (total > 0)
@@ -433,15 +431,15 @@ class _Counts:
     The counts are sorted by the key (index of h) · radix + a.
     """
 
-    def __init__(self, keys: Ids, counts: Array, radix: int, contexts: int) -> None:
+    def __init__(self, keys: Indices, counts: Array, radix: int, contexts: int) -> None:
         self.keys, self.counts, self.radix = keys, counts, radix
         self.sums = np.concatenate([[0.0], np.cumsum(counts)])
-        # The offset of each context's counts, followed by the end offset.
-        self.first = first = np.searchsorted(keys, np.arange(contexts + 1) * radix)
-        self.totals = np.add.reduceat(np.append(counts, 0.0), first[:-1]) * (first[1:] > first[:-1])  # c(h)
-        self.kinds = np.diff(np.concatenate([[0], np.cumsum(counts > 0)])[first]).astype(np.float64)  # T(h)
 
-    def find(self, numbers: Ids, symbols: Ids) -> Ids:
+        self.first = np.searchsorted(keys, np.arange(contexts) * radix)  # the offset of each context's counts
+        self.totals = totals_by(keys // radix, counts, contexts)  # c(h)
+        self.kinds = totals_by(keys // radix, counts > 0, contexts)  # T(h)
+
+    def find(self, numbers: Indices, symbols: Indices) -> Indices:
         """Looks up pairs (context, next symbol), and returns the position of each pair in the array of counts.
 
         `numbers` holds the indices of the contexts. The position is −1 for a pair that did not occur in training.
@@ -462,7 +460,7 @@ class Spellings:
 
     Spellings are categorical variables of the same shape `(length,)`, with at least two categories each. The last
     category of a variable is its end symbol, and anything after the first end symbol is ignored. The last joint symbol
-    marks the end of all spellings.
+    marks the end of all spellings. The bytes of a text are shifted by one, because its end is byte 0.
 
     Raises:
         SpaceError: a variable is not a word, the shapes differ, or there are more than ten million symbols.
@@ -479,15 +477,15 @@ class Spellings:
                 f"spellings of one word have shapes {', '.join(str(v.shape) for v in space)}, expected one; "
                 "give them one length"
             )
-        self.space = space
-        self._sizes = [int(v.categories or 0) for v in space]
-        self._shifts = [int(is_text(v)) for v in space]  # the end of a text is byte 0, and here the last symbol
+        sizes = [v.categories or 0 for v in space]
+
         self.length = space.variables[0].shape[0]
-        self.size = math.prod(self._sizes)
+        self.size = math.prod(sizes)
         self.end = self.size - 1
         if self.size > _MOST_SYMBOLS:
             raise SpaceError(f"the spellings make {self.size} symbols, expected at most {_MOST_SYMBOLS}; name fewer")
-        self._places = [math.prod(self._sizes[k + 1 :]) for k in range(len(self._sizes))]
+        # Each spelling is a digit of the symbol, with its number of letters and its place value.
+        self._digits = [(v, sizes[k], math.prod(sizes[k + 1 :])) for k, v in enumerate(space)]
 
     def base(self) -> Array:
         """Returns the base distribution for smoothing, with one probability for each joint symbol.
@@ -496,29 +494,28 @@ class Spellings:
         hold only letters and the one tuple that ends all spellings. All other tuples have the probability 0.
         """
         letters = np.ones(1, bool)
-        for size in self._sizes:
+        for _, size, _ in self._digits:
             letters = np.outer(letters, np.arange(size) < size - 1).reshape(-1)
         letters[self.end] = True
-        base: Array = letters / letters.sum()
-        return base
+        return normalised(letters)
 
-    def encode(self, batch: Batch) -> Ids:
+    def encode(self, batch: Batch) -> Indices:
         """Encodes rows as joint symbols, `[n, length]`. Missing spellings are encoded as letter 0."""
         rows = np.zeros((len(batch), self.length), np.int64)
-        for v, size, place, shift in zip(self.space, self._sizes, self._places, self._shifts, strict=True):
+        for v, size, place in self._digits:
             if v.name in batch.space:
                 letters = batch.restrict(Space((v,)))[v.name].astype(np.int64)
-                rows += place * _cut((letters - shift) % size, size - 1)
+                rows += place * _cut((letters - is_text(v)) % size, size - 1)
         return rows
 
-    def decode(self, rows: Ids) -> dict[str, NDArray[Any]]:
+    def decode(self, rows: Indices) -> dict[str, NDArray[Any]]:
         """Decodes rows of joint symbols into an array `[n, length]` for each spelling, by name."""
         return {
-            v.name: ((_cut(rows // place % size, size - 1) + shift) % size).astype(np.int32)
-            for v, size, place, shift in zip(self.space, self._sizes, self._places, self._shifts, strict=True)
+            v.name: ((_cut(rows // place % size, size - 1) + is_text(v)) % size).astype(np.int32)
+            for v, size, place in self._digits
         }
 
-    def completions(self, words: Ids, given: Space, seen: Sequence[int]) -> dict[int, Ids]:
+    def completions(self, words: Indices, given: Space, seen: Sequence[int]) -> dict[int, Indices]:
         """Returns the joint symbols that could complete each partial symbol in `words`, by partial symbol.
 
         A partial symbol has letters only for the spellings in `given`, and has letter 0 for the missing spellings. Its
@@ -526,9 +523,9 @@ class Spellings:
         spellings have ended, the completion is the joint end symbol. If there is no such symbol and the given spellings
         have not ended, the completions combine the given letters with all possible missing letters.
         """
-        spellings = list(zip(self.space.names, self._sizes, self._places, strict=True))
-        held = [(size, place) for name, size, place in spellings if name in given]
-        missing = [range(0, (size - 1) * place, place) for name, size, place in spellings if name not in given]
+
+        held = [(size, place) for v, size, place in self._digits if v.name in given]
+        missing = [range(0, (size - 1) * place, place) for v, size, place in self._digits if v.name not in given]
         symbols = seen if missing else []
         agreeing = by_key((sum(symbol // place % size * place for size, place in held), symbol) for symbol in symbols)
         ended = sum((size - 1) * place for size, place in held)
@@ -540,6 +537,6 @@ class Spellings:
         return completions
 
 
-def _cut(rows: Ids, end: int) -> Ids:
+def _cut(rows: Indices, end: int) -> Indices:
     """Replaces everything after the first end symbol of each row with end symbols."""
     return np.where(np.logical_or.accumulate(rows == end, axis=1), end, rows)

@@ -1,26 +1,20 @@
 """The joint distribution of a table as a chain of conditional distributions, one for each column."""
 
-from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, NamedTuple, final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ....games.messages.stratified import stratify_by
 from ....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells
 from ....topology._support.values.mappings import by_key
-from ..protocol import Array
+from ..protocol import Array, Mask
 from .clustered.clusters import ClusteredRows, Clusters
-from .clustered.copula import Copula
 from .coding import Codes, Coding
-from .curves import Curve
 from .link import Link
-from .logistic import Logistic
-from .marginal import Marginal
 from .orders import OrderRules
-from .tree import Tree
 
 _NEGLIGIBLE = 1e-12
 """A tiny probability that is given to values that the model would never generate.
@@ -41,7 +35,7 @@ class Drawn(NamedTuple):
 
     cells: Cells
     log_weights: Array
-    possible: NDArray[np.bool_]
+    possible: Mask
 
 
 @final
@@ -127,10 +121,8 @@ class Chain:
             kinds = np.where(codes[:, j] < coding.filled, PRESENT, EMPTY + codes[:, j] - coding.filled)
             filling = codes[:, j].copy()
             if (gaps := np.flatnonzero(kinds != PRESENT)).size:  # a missing cell also gets an imputed value
-                others = p[gaps, : coding.filled] + _NEGLIGIBLE * (
-                    link.tree.table.mean(axis=0)[: coding.filled] + 1e-30
-                )
-                filling[gaps] = _pick(others, rng)
+                others = p[gaps] + _NEGLIGIBLE * (link.tree.table.mean(axis=0) + 1e-30)
+                filling[gaps] = _pick(others[:, : coding.filled], rng)
             new = drawn | (states[:, j] >= EMPTY)
             if in_bin is None:
                 in_bin = (rng if coding.marginal is None else stratify_by(rng, filling)).random(n)
@@ -148,7 +140,7 @@ class Chain:
         """The `orders`, arranged for checks and repairs."""
         return OrderRules(self.orders)
 
-    def class_probabilities(self, cells: Cells, prior_ratios: Array | None = None) -> Array:
+    def class_probabilities(self, cells: Cells, prior_ratios: Array | None) -> Array:
         """Returns the probability of each class for each row, `[n, classes]`.
 
         The label is the last column of the chain. Cells that are unknown do not affect the prediction.
@@ -170,33 +162,7 @@ class Chain:
             p *= prior_ratios
         return np.asarray((1 - link.novelty) * p / p.sum(axis=1, keepdims=True) + link.novelty / p.shape[1])
 
-    def state(self) -> dict[str, Any]:
-        """Returns a copy of the fitted chain as dictionaries, lists and arrays."""
-        return asdict(self)
-
-    @staticmethod
-    def load(state: Mapping[str, Any]) -> Chain:
-        """Restores a chain from a result of `state()`."""
-        codings = [
-            Coding(
-                **{
-                    **one,
-                    "marginal": one["marginal"] and Marginal(**one["marginal"]),
-                    "curve": one.get("curve") and Curve(**one["curve"]),
-                }
-            )
-            for one in state["codings"]
-        ]
-        links = [
-            Link(**{**one, "tree": Tree(**one["tree"]), "logistic": one["logistic"] and Logistic(**one["logistic"])})
-            for one in state["links"]
-        ]
-        clusters = state.get("clusters")
-        if clusters is not None:
-            clusters = Clusters(clusters["shares"], Copula(**clusters["copula"]))
-        return Chain(codings, links, [(first, second) for first, second in state["orders"]], clusters)
-
-    def _known(self, cells: Cells) -> NDArray[np.bool_]:
+    def _known(self, cells: Cells) -> Mask:
         """Returns a mask of the cells whose codes mean something to the model, `[n, columns]`."""
         known = (cells.states != UNKNOWN) & [coding.known for coding in self.codings]
         for j, coding in enumerate(self.codings):
@@ -210,7 +176,7 @@ class Chain:
         links = self.links if with_last else self.links[:-1]
         return self.clusters.posterior(self.codings, links, cells, encode(self.codings, cells), self._known(cells))
 
-    def _masks_ahead(self, given: NDArray[np.bool_]) -> dict[int, list[tuple[int, NDArray[np.bool_]]]]:
+    def _masks_ahead(self, given: Mask) -> dict[int, list[tuple[int, Mask]]]:
         """Collects the constraints that observed columns place on the columns that are sampled before them.
 
         `given` marks the observed columns. The result maps an earlier column to a list of pairs (later observed column,

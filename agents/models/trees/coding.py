@@ -9,17 +9,17 @@ from functools import cached_property
 from typing import Any, final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules, Spans
 from ....games.data.preprocessing.schemas.rules import WINDOW, Rule, comparable
 from ....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
 from ....games.variables.variable import FEWEST_ROWS
-from ..protocol import Array
+from ....topology._support.values.mappings import by_key
+from ..protocol import Array, Indices, Mask
 from .curves import Curve, derives_from, fit_curves
 from .marginal import Marginal, holds_codes, inner_range, isolate
 
-Codes = NDArray[np.int64]
+Codes = Indices
 
 _FREQUENT = 0.1
 """The minimum frequency at which a single value, such as 0, is modelled separately from the rest of its column."""
@@ -61,14 +61,14 @@ class Coding:
         return self.values + len(self.sentinels)
 
     @cached_property
-    def apart(self) -> NDArray[np.bool_]:
+    def apart(self) -> Mask:
         """A mask, `[codes]`, that is True for every code that is not an ordinary numeric bin.
 
         These are the codes of categories, frequent single values, sentinels and missing values.
         """
         apart = np.ones(len(self), bool)
         if self.marginal is not None:
-            apart[: self.values] = self.marginal.single & (np.diff(self.marginal.cdf[self.marginal.bins]) >= _FREQUENT)
+            apart[: self.values] = self.marginal.single & (self.marginal.shares >= _FREQUENT)
         return apart
 
     @cached_property
@@ -101,7 +101,7 @@ class Coding:
         """
         return np.where(self.is_amount(x, states), x, self.summary[1])
 
-    def is_amount(self, x: Array, states: Codes) -> NDArray[np.bool_]:
+    def is_amount(self, x: Array, states: Codes) -> Mask:
         """Returns a mask of the cells whose value is neither missing nor a sentinel such as −999."""
         present = states == PRESENT
         return np.asarray(present & ~np.isin(x, self.sentinels) if len(self.sentinels) else present)
@@ -113,7 +113,7 @@ class Coding:
             codes = np.where(x == sentinel, self.values + k, codes)
         return np.where(states >= EMPTY, self.filled + states - EMPTY, codes)
 
-    def decode(self, codes: Codes, uniform: Array, offset: Any = 0.0) -> Array:
+    def decode(self, codes: Codes, uniform: Array, offset: Any) -> Array:
         """Converts codes (indices of categories or bins) back to values. A value within a bin is drawn at random.
 
         The codes of missing values are not allowed.
@@ -141,10 +141,10 @@ def fit_codings(
     weights: Array,
     rules: Sequence[Rule],
     bins: int,
-    real: int | None = None,
+    real: int,
     *,
     declared: DeclaredRules,
-    smooth: bool = False,
+    smooth: bool,
 ) -> tuple[list[Coding], Cells]:
     """Chooses the codes of all columns.
 
@@ -153,8 +153,7 @@ def fit_codings(
         cells, weights: the training rows, and the weight of each row.
         rules: the rules that hold in these rows. The bins are chosen so that each dependency can be expressed in codes.
         bins: the number of bins of an ordinary numeric column.
-        real: the number of private rows. The private rows come before the received rows. None means that all rows are
-            private.
+        real: the number of private rows. The private rows come before the received rows.
         declared: the declared rules. A bin begins wherever the result of one of their checks changes.
         smooth: whether the rows are private, so that no coding may reproduce a rare number.
 
@@ -166,8 +165,8 @@ def fit_codings(
     sentinels, amounts = [np.zeros(0)] * len(fields), present.copy()
     fewest = FEWEST_ROWS if smooth else 2
     exact = {k for rule in rules if rule.kind == "determines" for k in rule[1:3]}
-    exact |= {rule.second for rule in rules if rule.kind == "bands"}
-    banded = {rule.first for rule in rules if rule.kind == "bands"}
+    bands = by_key((rule.first, rule.second) for rule in rules if rule.kind == "bands")
+    exact = exact.union(*bands.values())
     for j, field in enumerate(fields):
         if not field.categories and j not in exact and present[:, j].any():
             values[present[:, j], j], sentinels[j] = isolate(
@@ -175,13 +174,10 @@ def fit_codings(
             )
             amounts[:, j] &= ~np.isin(values[:, j], sentinels[j])
     summaries = [_summary(field, values[amounts[:, j], j], fewest) for j, field in enumerate(fields)]
-    curves = fit_curves(fields, cells, amounts, rules, exact | banded, real)
+    curves = fit_curves(fields, cells, amounts, rules, exact.union(bands), real)
     bases = {j: base for j, (base, _) in curves.items()}
 
-    rules_of: list[list[Rule]] = [[] for _ in fields]
-    for rule in rules:
-        rules_of[rule.first].append(rule)
-        rules_of[rule.second].append(rule)
+    below = by_key((rule.second, rule.first) for rule in rules if rule.kind == "precedes")
 
     codings = []
     for j, field in enumerate(fields):
@@ -190,7 +186,7 @@ def fit_codings(
             codings.append(Coding(field.categories, sentinels[j], field.gap_states, known=known))
             continue
         x, w = (values[rows, j], weights[rows]) if rows.any() else (np.array(summaries[j][1:2]), np.ones(1))
-        base = -1 if j in exact or j in banded else _base(j, fields, values, amounts, summaries, rules_of[j])
+        base = -1 if j in exact or j in bands else _base(j, fields, values, amounts, summaries, below.get(j, []))
         base, curve = curves.get(j, (-1 if derives_from(base, j, bases) else base, None))
         if curve is not None:
             inputs = np.where(amounts[:, base], cells.values[:, base], summaries[base][1])
@@ -199,7 +195,7 @@ def fit_codings(
         elif base >= 0:
             bases[j] = base
             x = x - np.where(amounts[rows, base], values[rows, base], summaries[base][1])
-        cuts = [_band_starts(values, present, *rule[1:3]) for rule in rules_of[j] if rule[:2] == ("bands", j)]
+        cuts = [_band_starts(values, present, j, band) for band in bands.get(j, [])]
         cuts += [declared.cuts(j)] if base < 0 else []
         marginal = Marginal.fit(
             x,
@@ -233,7 +229,7 @@ def _summary(field: Field, x: Array, fewest: int) -> tuple[float, float, float, 
     return low, round(middle) if field.stepped else middle, high, max(scale, 1.0) if field.stepped else scale
 
 
-def _band_starts(values: Array, present: NDArray[np.bool_], number: int, band: int) -> Array:
+def _band_starts(values: Array, present: Mask, number: int, band: int) -> Array:
     """Returns the thresholds at which a numeric column passes from one band to the next.
 
     The column `band` is a binned version of the column `number`, as an age group is of an age. The thresholds are the
@@ -248,21 +244,21 @@ def _base(
     j: int,
     fields: Sequence[Field],
     values: Array,
-    amounts: NDArray[np.bool_],
+    amounts: Mask,
     summaries: Sequence[tuple[float, ...]],
-    rules: Sequence[Rule],
+    below: Sequence[int],
 ) -> int:
     """Chooses a base column for column j, so that the difference between the two is modelled instead of j itself.
 
     Returns the index of the candidate whose difference from j has the smallest spread, or −1 if no difference is
     clearly easier to model than j.
 
-    A column is a candidate if a rule states that its value never exceeds the value of column j. If j is a date column,
+    The candidates are the columns `below`, whose values never exceed that of column j. If j is a date column,
     the nearby date columns are candidates too. A base column must have a lower median than j, so the choices cannot
     form a cycle.
     """
     is_date = fields[j].units.unit == "date"
-    candidates = {rule.first for rule in rules if rule.kind == "precedes" and rule.second == j}
+    candidates = set(below)
     if is_date:
         near = range(max(0, j - WINDOW), min(len(fields), j + WINDOW + 1))
         candidates |= {i for i in near if comparable(fields[i], fields[j])}

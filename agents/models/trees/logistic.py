@@ -5,11 +5,10 @@ from dataclasses import dataclass
 from typing import Any, final
 
 import numpy as np
-from numpy.typing import NDArray
 from scipy import sparse
 from scipy.special import softmax
 
-from ..protocol import Array
+from ..protocol import Array, Indices, Mask
 from .coding import Codes, Coding
 from .pairs import Coded
 from .tree import Tree
@@ -40,10 +39,10 @@ class Logistic:
     """
 
     effects: Array
-    starts: NDArray[np.int64]
+    starts: Indices
 
     @staticmethod
-    def fit(data: Coded, target: int, tree: Tree, effect_scale: float = 1.0) -> Logistic:
+    def fit(data: Coded, target: int, tree: Tree, effect_scale: float) -> Logistic:
         """Fits the logistic regression, by finding the maximum a posteriori effects with L-BFGS.
 
         `effect_scale` multiplies the prior standard deviations for the bins of numeric columns.
@@ -65,14 +64,11 @@ class Logistic:
         hot = sparse.csr_array((np.ones(codes.size), (codes + starts[:-1]).ravel(), pointers), (len(rows), starts[-1]))
         transposed = hot.T.tocsr()
         shares = transposed @ weights / weights.sum()
-        blocks = [
-            _basis(coding, shares[starts[j] : starts[j + 1]], effect_scale) for j, coding in enumerate(data.codings)
-        ]
+        of_column = np.split(shares, starts[1:-1])
+        blocks = [_basis(coding, own, effect_scale) for coding, own in zip(data.codings, of_column, strict=False)]
         blocks[target] = np.zeros((sizes[target], 0))
         blocks.append(_LEAF * np.eye(sizes[-1]))
-        blocks = [
-            block - shares[start : start + len(block)] @ block for start, block in zip(starts, blocks, strict=False)
-        ]
+        blocks = [block - own @ block for own, block in zip(of_column, blocks, strict=True)]
         basis = sparse.block_diag([*blocks, sparse.coo_array([[10.0]])], format="csr")
         # Parameters are rescaled by their curvature, so that L-BFGS needs few iterations.
         scale = 1 / np.sqrt(1 + 0.15 * weights.sum() * (basis.multiply(basis).T @ np.r_[shares, 1.0]))[:, None]
@@ -100,7 +96,7 @@ class Logistic:
         effects[:, classes] += effects_of(best.x)
         return Logistic(effects, starts[:-1])
 
-    def probabilities(self, codes: Codes, leaves: Codes, used: NDArray[np.bool_] | None = None) -> Array:
+    def probabilities(self, codes: Codes, leaves: Codes, used: Mask | None = None) -> Array:
         """Returns the probability of each code of the label, `[n, classes]`.
 
         Arguments:

@@ -5,11 +5,11 @@ from dataclasses import dataclass
 from typing import final
 
 import numpy as np
-from numpy.typing import NDArray
 from scipy.special import gammaln, xlogy
 
 from ....games.data.preprocessing.schemas.rules import EVIDENCE, WINDOW, Rule
-from ..protocol import Array
+from ..numerics import totals_by
+from ..protocol import Array, Mask
 from .coding import Codes, Coding
 
 _TOLERATED = 0.03
@@ -34,7 +34,7 @@ class Coded:
 
     codings: Sequence[Coding]
     codes: Codes
-    observed: NDArray[np.bool_]
+    observed: Mask
     weights: Array
     real: int
 
@@ -43,12 +43,12 @@ class Coded:
         shape = len(self.codings[i]), len(self.codings[j])
         weights = self.weights[rows] * (self.observed[rows, i] & self.observed[rows, j])
         cells = self.codes[rows, i] * shape[1] + self.codes[rows, j]
-        return np.asarray(np.bincount(cells, weights, shape[0] * shape[1]), np.float64).reshape(shape)
+        return totals_by(cells, weights, shape[0] * shape[1]).reshape(shape)
 
 
 def analyse_pairs(
     data: Coded, rules: Sequence[Rule], label: int
-) -> tuple[list[dict[int, float]], dict[tuple[int, int], NDArray[np.bool_]]]:
+) -> tuple[list[dict[int, float]], dict[tuple[int, int], Mask]]:
     """Measures the dependence between pairs of columns, and finds the combinations of codes to exclude.
 
     Each column is paired with the label, and with the columns that are at most `WINDOW` positions away from it.
@@ -85,7 +85,7 @@ def analyse_pairs(
     return strength, allowed
 
 
-def _possible(data: Coded, i: int, j: int, table: Array) -> NDArray[np.bool_]:
+def _possible(data: Coded, i: int, j: int, table: Array) -> Mask:
     """Returns a mask that marks which combinations of codes columns i and j may have in the same row.
 
     A combination is excluded if no private row has it, and Fisher's exact test finds its absence significant.
@@ -97,18 +97,15 @@ def _possible(data: Coded, i: int, j: int, table: Array) -> NDArray[np.bool_]:
     a, b = a[k], b[m]
     rest = np.maximum(total - a - b, 0.0)
     log_chance = gammaln(rest + b + 1) + gammaln(rest + a + 1) - gammaln(rest + 1) - gammaln(total + 1)
-    k, m = k[log_chance < -EVIDENCE], m[log_chance < -EVIDENCE]
-    if len(k) and data.real:
-        absent = (first @ data.table(i, j, slice(data.real)) @ second.T)[k, m] == 0
-        k, m = k[absent], m[absent]
-    if not len(k):
+    excluded = np.zeros(grouped.shape, bool)
+    excluded[k, m] = log_chance < -EVIDENCE
+    if not excluded.any():
         return np.ones(table.shape, bool)
-    excluded = np.zeros(grouped.shape)
-    excluded[k, m] = 1.0
+    excluded &= first @ data.table(i, j, slice(data.real)) @ second.T == 0
     return np.asarray(first.T @ excluded @ second == 0)
 
 
-def _function(data: Coded, i: int, j: int, table: Array) -> NDArray[np.bool_]:
+def _function(data: Coded, i: int, j: int, table: Array) -> Mask:
     """Returns a mask of the allowed code combinations, given the rule that column i determines column j.
 
     Each code of column i is allowed with only one code of column j, namely the code that accompanies it most often.

@@ -1,14 +1,16 @@
 """Messages that pass received rows on, instead of rows of a model that was fitted to them."""
 
-from collections.abc import Mapping
 from dataclasses import asdict, dataclass
-from typing import Any, NamedTuple, final
+from typing import NamedTuple, final
 
 import numpy as np
 
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
 from ....games.metadata.grid import Cells
+from ..numerics import normalised
+from ..protocol import State
 from ..sampling import MessageNoise, allocate
+from ..states import restored
 from . import inference
 from .chain import Chain
 from .training_rows import PackedRows, WeightedRows, joined
@@ -34,7 +36,7 @@ class Resampler:
         """Draws n rows in random order. A received row is repeated only if its weight exceeds that of one of them."""
         order = rng.permutation(len(self.received.weights))
         weights = np.r_[self.private_weight, self.received.weights[order]]
-        counts = allocate(weights / weights.sum(), n, rng)
+        counts = allocate(normalised(weights), n, rng)
         rows = np.repeat(order, counts[1:])
         if self.private is None:
             return self.received.cells(rng.permutation(rows))
@@ -52,17 +54,17 @@ class Resampler:
         own = self.private_weight / total
         return MessageNoise(own + (fractions * (1 - fractions)).sum() / n, own)
 
-    def state(self) -> dict[str, Any]:
+    def state(self) -> State:
         """Returns a copy of the fields as dictionaries, lists and arrays."""
         state = asdict(self)
         received = state.pop("received")
         return {**state, **received}
 
     @staticmethod
-    def load(state: Mapping[str, Any]) -> Resampler:
+    def load(state: State) -> Resampler:
         """Restores a result of `state()`."""
         received = PackedRows(state["values"], state["states"], state["weights"])
-        private = None if state["private"] is None else Chain.load(state["private"])
+        private = None if state["private"] is None else restored(Chain, state["private"])
         return Resampler(private, state["private_weight"], received)
 
 

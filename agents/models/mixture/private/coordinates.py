@@ -1,10 +1,10 @@
 """The coordinates in which an adaptive release measures its rows. They are found within the budget."""
 
+import math
 from dataclasses import dataclass, replace
 from typing import final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from .....games.releases.queries import Queries
 from ...estimation.centres import find_centre
@@ -12,7 +12,7 @@ from ...estimation.cosines import SMOOTH, Cosines, low_share
 from ...estimation.frame import Frame
 from ...estimation.location import locate
 from ...estimation.sums import share_for, typical_norm, usual_octave
-from ...protocol import Array
+from ...protocol import Array, Mask
 from .domain import Domain, Range
 
 _FREQUENCIES, _FEWEST_FREQUENCIES, _MOST_FREQUENCIES = 6.5, 32, 384
@@ -95,7 +95,7 @@ class Coordinates:
         return Domain(tuple(ranges))
 
     @property
-    def _is_coefficient(self) -> NDArray[np.bool_]:
+    def _is_coefficient(self) -> Mask:
         return np.arange(len(self.frame.scale)) < sum(basis.count for basis in self.images.values())
 
     def _columns(self, z: Array) -> Array:
@@ -121,7 +121,7 @@ def _bases(x: Array, rows: int, domain: Domain, queries: Queries) -> dict[int, C
             if queries.total(excess[:, None], bound, share)[0] > -bound * queries.deviation(share):
                 shapes[position] = one.variable.shape
     count = np.clip(_FREQUENCIES * np.sqrt(rows / queries.sigma), _FEWEST_FREQUENCIES, _MOST_FREQUENCIES)
-    return {k: Cosines(shape, min(int(count / len(shapes)) + 1, int(np.prod(shape)))) for k, shape in shapes.items()}
+    return {k: Cosines(shape, min(int(count / len(shapes)) + 1, math.prod(shape))) for k, shape in shapes.items()}
 
 
 def _coefficients(x: Array, domain: Domain, images: dict[int, Cosines]) -> Array:
@@ -129,7 +129,7 @@ def _coefficients(x: Array, domain: Domain, images: dict[int, Cosines]) -> Array
     return np.hstack([np.empty((len(x), 0)), *parts])
 
 
-def _in_vector(domain: Domain, images: dict[int, Cosines]) -> NDArray[np.bool_]:
+def _in_vector(domain: Domain, images: dict[int, Cosines]) -> Mask:
     """Returns the mask of the columns that belong to no image, `[d]`."""
     return domain.by_column([position not in images for position in range(len(domain.ranges))]) > 0
 

@@ -12,10 +12,11 @@ from .....games import Batch, Variable
 from .....games.privacy import PrivacyError, is_interval
 from .....games.releases.queries import clipped
 from .....topology._support.ignored import report_ignored
-from ...estimation.cosines import by_frequency
+from ...estimation.cosines import by_frequency, cosine_transform
 from ...estimation.frame import Frame
-from ...protocol import Array
-from ..columns import CODES, Indices
+from ...numerics import slices_of
+from ...protocol import Array, Indices
+from ..columns import CODES
 
 _MOST_FEATURES = 2048
 """The number of values of a vector whose correlations are measured. Any further values are treated as independent."""
@@ -60,8 +61,7 @@ class Range:
             return values.clip(-_LARGEST, _LARGEST), False
         if self.bounded:
             inside = values.clip(self.centre - self.width / 2, self.centre + self.width / 2)
-            offsets = inside - self.centre
-            return offsets / self.width, bool((np.abs(inside - values) > 1e-6 * self.width).any())
+            return (inside - self.centre) / self.width, bool((np.abs(inside - values) > 1e-6 * self.width).any())
         offsets = values - self.centre
         inside = clipped(offsets, float(self.width) * np.sqrt(self.variable.size) / 2)
         return inside / self.width, bool((np.abs(inside - offsets) > 1e-6 * self.width).any())
@@ -136,14 +136,17 @@ class Domain:
         return Frame(centre, scale), resolution
 
     def __iter__(self) -> Iterator[tuple[Range, slice]]:
-        start = 0
-        for one in self.ranges:
-            yield one, slice(start, start := start + one.variable.size)
+        return zip(self.ranges, slices_of(one.variable.size for one in self.ranges), strict=True)
 
     @property
     def size(self) -> int:
         """The number of columns d."""
         return sum(one.variable.size for one in self.ranges)
+
+    @property
+    def limits(self) -> Array:
+        """The largest magnitude of u in each column, `[d]`."""
+        return self.by_column([0.5 if one.bounded else np.inf for one in self.ranges])
 
     def by_column(self, values: Sequence[float] | Array) -> Array:
         """Repeats one number for each variable in all of its columns, `[d]`."""
@@ -151,21 +154,17 @@ class Domain:
 
     def basis(self, frequencies: int) -> Array:
         """Returns orthonormal directions `[k, d]`: the lowest cosines of each image, and the values of each vector."""
-        from scipy.fft import idctn  # imported late, because runs without a budget do not need it
 
         blocks = []
         for one in self.ranges:
             size, shape = one.variable.size, one.variable.shape
             chosen = by_frequency(shape)[:frequencies] if one.is_image else np.arange(min(size, _MOST_FEATURES))
             block = (chosen[:, None] == np.arange(size)).astype(np.float64)
-            if one.is_image:
-                block = idctn(block.reshape(-1, *shape), axes=range(1, len(shape) + 1), norm="ortho").reshape(-1, size)
-            blocks.append(block)
+            blocks.append(cosine_transform(block, shape, inverse=True) if one.is_image else block)
         return np.asarray(block_diag(*blocks))
 
     def denoised(self, noisy: Array, deviation: float) -> Array:
         """Shrinks a vector `[d]` with white noise towards 0, by a Wiener filter for each band of frequencies."""
-        from scipy.fft import dctn, idctn
 
         result = np.empty_like(noisy)
         for one, at in self:
@@ -173,10 +172,10 @@ class Domain:
                 result[at] = _shrunk(noisy[at], deviation)
                 continue
             shape = one.variable.shape
-            coefficients = dctn(noisy[at].reshape(shape), norm="ortho").ravel()
+            coefficients = cosine_transform(noisy[at], shape)
             for band in _bands(shape):
                 coefficients[band] = _shrunk(coefficients[band], deviation)
-            result[at] = idctn(coefficients.reshape(shape), norm="ortho").ravel()
+            result[at] = cosine_transform(coefficients, shape, inverse=True)
         return result
 
 

@@ -5,14 +5,14 @@ from dataclasses import dataclass
 from typing import final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from .....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
 from .....games.releases.queries import Queries
 from ...estimation.frame import Frame
 from ...estimation.location import locate
 from ...estimation.sums import signal_variance
-from ...protocol import Array
+from ...numerics import normalised
+from ...protocol import Array, Indices, Mask
 
 _BULK, _TAILS = 2.5, (3.5, 4.7, 6.0, 7.5, 9.0)
 """The end of the evenly spaced bins, and the edges of the bins beyond it, as values of `Frame.compressed`."""
@@ -50,11 +50,7 @@ class Histogram:
         """The number of categories or bins."""
         return len(self.edges) - 1
 
-    def codes(self, values: Array, states: NDArray[np.int64]) -> NDArray[np.int64]:
-        """Returns the code of each cell, or −1 if the cell is unknown."""
-        return cell_codes(self.edges, values, states)
-
-    def cells(self, codes: NDArray[np.int64], rng: np.random.Generator) -> tuple[Array, NDArray[np.int64]]:
+    def cells(self, codes: Indices, rng: np.random.Generator) -> tuple[Array, Indices]:
         """Returns values that are drawn evenly within the bins of the codes, and their states."""
         bins = np.where(codes < self.bins, codes, self.shares[: self.bins].argmax())
         values = self.edges[bins] + rng.random(len(codes)) * np.diff(self.edges)[bins]
@@ -87,7 +83,12 @@ def declared_bounds(field: Field) -> tuple[float, float]:
     return low, high
 
 
-def cell_codes(edges: Array, x: Array, states: NDArray[np.int64]) -> NDArray[np.int64]:
+def table_codes(edges: Sequence[Array], cells: Cells) -> Indices:
+    """Returns the `cell_codes` of all columns, `[n, columns]`, given the edges of each."""
+    return np.column_stack(list(map(cell_codes, edges, cells.values.T, cells.states.T, strict=True)))
+
+
+def cell_codes(edges: Array, x: Array, states: Indices) -> Indices:
     """Returns an integer code for each cell of a column.
 
     The code identifies the bin of the value, or the kind of missing value. It is −1 if the cell is unknown.
@@ -105,17 +106,23 @@ def lowered_counts(counts: Array, total: float) -> Array:
 
 def as_shares(counts: Array) -> Array:
     """Returns probabilities in proportion to non-negative counts, or equal ones if all counts are 0."""
-    return np.asarray(counts / counts.sum()) if counts.any() else np.full(len(counts), 1 / len(counts))
+    return normalised(counts if counts.any() else np.ones(len(counts)))
 
 
 def noisy_histogram(
-    field: Field, frame: Frame | None, column: Cells, rows: int, share: float, queries: Queries
+    field: Field,
+    frame: Frame | None,
+    values: Array,
+    states: Indices,
+    rows: int,
+    share: float,
+    queries: Queries,
 ) -> Histogram:
-    """Measures one column, whose cells are `[n]`. A row adds 1 to at most one count."""
+    """Measures one column, whose values and states are `[n]`. A row adds 1 to at most one count."""
     noise = queries.deviation(share)
     edges = np.arange(field.categories + 1.0) if frame is None else _edges(field, frame, rows / noise)
     size = len(edges) - 1 + field.gap_states
-    codes = Histogram(field, edges, np.empty(size)).codes(column.values, column.states)
+    codes = cell_codes(edges, values, states)
     counts = queries.counts(codes[codes >= 0], size, share)
     known = bool(counts.sum() > min(rows / 2, rows - 4 * noise * np.sqrt(size)))
     is_gap = np.arange(size) >= len(edges) - 1
@@ -141,7 +148,7 @@ def _edges(field: Field, frame: Frame, signal: float) -> Array:
     return np.array([start, max(start + step, np.nextafter(start, np.inf))])
 
 
-def _category_shares(counts: Array, is_gap: NDArray[np.bool_], rows: int, noise: float) -> Array:
+def _category_shares(counts: Array, is_gap: Mask, rows: int, noise: float) -> Array:
     """Shrinks the counts towards equal ones as far as noise explains their differences (James-Stein)."""
     categories = counts[~is_gap]
     mean = max(rows - counts[is_gap].sum(), 1.0) / len(categories)

@@ -11,18 +11,18 @@ The private rows are read in four steps, each through the Gaussian mechanism:
 from collections.abc import Sequence
 
 import numpy as np
-from numpy.typing import NDArray
 
 from .....games.metadata.grid import Cells, Field
 from .....games.releases.queries import Queries
 from ...estimation.frame import Frame
 from ...estimation.moments import rows_per_class, warn_of_small_classes
 from ...estimation.sums import share_for
-from ...protocol import Array
+from ...numerics import normalised, totals_by
+from ...protocol import Array, Indices
 from ...sampling import allocated_indices
 from .conditionals import noisy_conditionals, normal_scores
 from .copula import Margin, noisy_correlations
-from .histograms import Histogram, noisy_histogram
+from .histograms import Histogram, noisy_histogram, table_codes
 
 _TARGET_NOISE, _TARGET_SHARES = 0.006, (0.02, 0.12)
 """The wanted noise of the target's shares, and the limits of its histogram's share of the budget."""
@@ -57,10 +57,10 @@ def adaptive_rows(
         target: the position of the label or of the numeric target.
     """
     histograms = _histograms(fields, frames, cells, rows, target, queries)
-    codes = np.stack([one.codes(cells.values[:, j], cells.states[:, j]) for j, one in enumerate(histograms)], axis=1)
+    codes = table_codes([one.edges for one in histograms], cells)
     group_of, of_target, levels = _groups(histograms[target], rows / (queries.sigma * np.sqrt(len(fields))))
     groups = np.where(codes[:, target] >= 0, group_of[codes[:, target]], -1)
-    weights = np.bincount(group_of[group_of >= 0], histograms[target].shares[group_of >= 0]).astype(np.float64)
+    weights = totals_by(group_of[group_of >= 0], histograms[target].shares[group_of >= 0])
     if not histograms[target].known:
         groups[:] = 0
     elif fields[target].categories:
@@ -90,7 +90,8 @@ def _histograms(
         noisy_histogram(
             field,
             frames.get(j),
-            Cells(cells.values[:, j], cells.states[:, j]),
+            cells.values[:, j],
+            cells.states[:, j],
             rows,
             max(of_target, of_others) if j == target else of_others,
             queries,
@@ -99,7 +100,7 @@ def _histograms(
     ]
 
 
-def _groups(target: Histogram, signal: float) -> tuple[NDArray[np.int64], Array, Array | None]:
+def _groups(target: Histogram, signal: float) -> tuple[Indices, Array, Array | None]:
     """Divides the codes of the target into groups. `signal` is the number of rows in units of σ√d.
 
     Returns the group of each code or −1, the probabilities of the codes in each group, `[groups, codes]`, and the
@@ -131,7 +132,7 @@ def _warn_of_rare_classes(counts: Array, needed: int) -> None:
 
 
 def _draw(margins: Sequence[Margin], correlations: Array, weights: Array, n: int, rng: np.random.Generator) -> Cells:
-    groups = allocated_indices(weights / weights.sum(), n, rng)
+    groups = allocated_indices(normalised(weights), n, rng)
     latent = rng.standard_normal((n, len(margins))) @ np.linalg.cholesky(correlations).T
     values, states = np.zeros((n, len(margins))), np.zeros((n, len(margins)), np.int64)
     for j, margin in enumerate(margins):

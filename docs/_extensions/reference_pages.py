@@ -67,6 +67,8 @@ def _page(package: str, modules: dict[str, list[str]]) -> str:
 def _entry(package: str, module: str, name: str) -> str:
     full = f"nashgossip.{package}.{name}" if f"{package}.{name}" in PUBLIC else f"nashgossip.{package}.{module}.{name}"
     thing = getattr(import_module(f"nashgossip.{package}.{module}"), name)
+    if name == "Run":
+        return f".. autoclass:: {full}\n   :inherited-members:"
     if isinstance(thing, type):
         return f".. {'autoexception' if issubclass(thing, BaseException) else 'autoclass'}:: {full}"
     if isroutine(thing):

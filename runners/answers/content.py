@@ -243,7 +243,7 @@ def _value_phrase(comparison: MetricComparison, training: Training) -> str:
 
 
 def _cells(comparison: MetricComparison) -> dict[str, str]:
-    cells = {
+    cells: dict[str, str] = {
         "metric": comparison.display.heading,
         "rows": SHORT_ROWS[comparison.rows],
         "players": f"{comparison.players:,}",

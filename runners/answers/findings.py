@@ -25,7 +25,7 @@ from .wording import shrinkage
 
 def worded(data: DiagnosisData) -> Diagnosis:
     """Returns the diagnosis with a sentence in place of each finding."""
-    texts = {
+    texts: dict[str, Any] = {
         "reasons": tuple(map(sentence_of, (data.reason, *data.notes))),
         "signatures": tuple(
             Signature(one.name, sentence_of(one.finding), sentence_of(one.finding, REMEDIES), one.players)

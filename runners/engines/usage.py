@@ -246,7 +246,8 @@ def checked[**P, T](runner: str) -> Callable[[Callable[P, Iterator[T]]], Callabl
         @wraps(function)
         def call(*arguments: P.args, **options: P.kwargs) -> Iterator[T]:
             observations = function(*arguments, **options)  # An unknown argument raises at once.
-            usage_of(runner, *arguments, **options).check()
+            usage: Callable[..., Usage] = usage_of
+            usage(runner, *arguments, **options).check()
             return observations
 
         return call

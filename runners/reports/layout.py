@@ -168,7 +168,7 @@ def lay_out(count: int, edges: list[tuple[int, int]]) -> Array:
             start += vectors / np.abs(vectors).max(axis=0)
         xy = _relaxed(start, adjacency)
     extent = np.ptp(xy, axis=0)
-    return np.divide(xy - xy.min(axis=0), extent, out=np.zeros_like(xy), where=extent > 1e-6)
+    return np.asarray(np.divide(xy - xy.min(axis=0), extent, out=np.zeros_like(xy), where=extent > 1e-6))
 
 
 def _relaxed(xy: Array, adjacency: NDArray[Any]) -> Array:

@@ -3,7 +3,7 @@
 import io
 import json
 import os
-from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import asdict
 from typing import Any, final
@@ -162,7 +162,7 @@ class RunWriter:
             written.
         """
         self._run._clear_cache()  # The generated texts have grown.
-        files = {**RESULTS, _WORDS: lambda outcome: word_sheet(self._run.written)}
+        files: dict[str, Callable[[Outcome], Any]] = {**RESULTS, _WORDS: lambda outcome: word_sheet(self._run.written)}
         failures = {}
         for name, make in files.items():
             try:

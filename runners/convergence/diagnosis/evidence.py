@@ -392,7 +392,7 @@ def unreached_by_real_data(game: Game) -> tuple[Hashable, ...]:
     try:
         validate(game.graph)
     except UnanchoredError as error:
-        return error.players
+        return tuple(error.players)
     return unreached_players(game)
 
 

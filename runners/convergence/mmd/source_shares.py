@@ -44,15 +44,15 @@ class SourceShares:
 
     @property
     def mixed(self) -> float | None:
-        """The `_progress` of the measured shares."""
-        return self._progress(self.measured)
+        """The `progress` of the measured shares."""
+        return self.progress(self.measured)
 
     @property
     def predicted_mixed(self) -> float | None:
-        """The `_progress` of the predicted shares."""
-        return self._progress(self.predicted)
+        """The `progress` of the predicted shares."""
+        return self.progress(self.predicted)
 
-    def _progress(self, shares: Array) -> float | None:
+    def progress(self, shares: Array) -> float | None:
         """Returns how far the last `shares` have come from each player's own data (0) to the `equilibrium` (1).
 
         Distances are total variation distances, summed over the players whose shares are known.

@@ -81,7 +81,7 @@ class Snapshot:
                 self._adopted.add(path)
         return bool(created)
 
-    def outline(self, weights: Iterable[Tensor]) -> Hashable:
+    def outline(self, weights: Iterable[Tensor]) -> tuple[object, ...]:
         """Returns a key for the types and the recorded contents of all values. Of the `weights`, only shapes count."""
         shapes: dict[int, Hashable] = {id(one): (one.shape, one.dtype, one.requires_grad) for one in weights}
         return tuple(

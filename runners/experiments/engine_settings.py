@@ -2,11 +2,19 @@
 
 from typing import Literal
 
-from ..engines.capabilities import runner_uses
+from ..engines.capabilities import ENGINE_SUPPORT, runner_uses
 from .capabilities import simulates_time
 from .experiment import Experiment
 from .files.loading import experiment_of, reloadable_content
 from .sections.section import given
+
+
+def why_not_built_in(experiment: Experiment) -> str | None:
+    """Returns a clause that names the built-in engines, or None if the experiment has one of them."""
+    runner = experiment.play.runner
+    if runner in ENGINE_SUPPORT:
+        return None
+    return f"play.runner is {runner!r}, expected one of {', '.join(sorted(ENGINE_SUPPORT))}"
 
 
 def engine_uses(experiment: Experiment, key: str) -> bool:

@@ -131,6 +131,7 @@ def test_checkpoints_in_rounds_take_at_most_a_twentieth_of_the_time(monkeypatch:
     monkeypatch.setattr(module, "time", SimpleNamespace(monotonic=lambda: now[0]))
     supervisor = SimpleNamespace(play_rounds=play_rounds, save=save, poll=lambda **_: None, observe=lambda **_: None)
     supervisor.batch_seconds = 2.0
+    supervisor.progress = None
     list(module.SynchronousPlay(supervisor, Deployment(checkpoint_seconds=10.0), 12, 1))
     assert saved == [0, 5, 10, 12]
 

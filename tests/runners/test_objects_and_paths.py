@@ -11,7 +11,6 @@ import pytest
 from matplotlib.figure import Figure
 
 from nashgossip import runners
-from nashgossip.runners.reports.plots.matrices import draw_influence
 from nashgossip.runners.studies import StudyError, draw_curves, draw_scatter
 from nashgossip.runners.studies.definition.study_file import FigureSection
 
@@ -78,7 +77,7 @@ def test_the_table_has_every_public_function_that_takes_a_run_or_study():
     firsts = {one.__name__: next(iter(inspect.signature(one).parameters)) for one in filter(inspect.isfunction, things)}
     others = {name for name, first in firsts.items() if first != "game"} - CALLS.keys()
     of_data = {"design", "forecast", "run_data", "start", "study_data"}
-    assert others == {"build_game", "load_experiment", "run_experiment", *of_data}
+    assert others == {"load_experiment", "run_experiment", *of_data}
 
 
 @pytest.mark.slow_after(1)
@@ -170,11 +169,3 @@ def test_an_exported_figure_has_its_note_in_the_caption(made, tmp_path):
     assert b"single seeds" in shown.encoded("svg")
     assert b"single seeds" not in (tmp_path / "error.svg").read_bytes()
     assert note in (tmp_path / "captions.txt").read_text("utf-8")
-
-
-def test_the_influence_of_many_players_is_summarised():
-    """On a ring with self-weight 1/2, the share of a player at distance d is (2 − √3)^d / √3."""
-    plan = runners.load_experiment("ring", {"topology.arguments.n": 201, KEY: 0.5})
-    (panel,) = draw_influence(runners.build_game(plan)).axes
-    shares = (2 - 3**0.5) ** np.array([0, 1, 1, 2, 2]) / 3**0.5
-    assert panel.lines[0].get_ydata()[:5] == pytest.approx(shares.cumsum())

@@ -25,7 +25,7 @@ FAULTS = {
     ("topology/schemes.py", "topology"): [("weight_of(max(len(H.pred[i])", "weight_of(min(len(H.pred[i])")],
     ("topology/graph.py", "topology"): [
         ("reached = edges.self_weights > 0", "reached = edges.self_weights >= 0"),
-        ("scale = (1 - kept) /", "scale = kept /"),
+        ("heard * ((1 - kept) /", "heard * (kept /"),
     ],
     ("games/theory/equilibrium.py", "games/theory/test_equilibrium.py agents/exchange/rows/test_listening.py"): [
         ("np.eye(len(anchored)) - self.listening", "np.eye(len(anchored)) - self.listening.T"),

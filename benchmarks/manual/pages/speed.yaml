@@ -42,7 +42,7 @@ figures:
   theory-honest:
     - 'converged {sum(trials.outcome() == "converged"):.0}, failures {sum(trials.failure_reported()):.0}, disagreements {sum(trials.disagreement_reported()):.0}'
 timings:
-  python -m benchmarks.timing.many_players: 0.9 1.2 1.1 1.9 64 2.2 0.1
+  python -m benchmarks.timing.many_players: 0.9 1.2 1.1 1.9 64 2.2 659 5.9 0.1
   python -m benchmarks.timing.modules one-core: 1.04
   python -m benchmarks.timing.peers --flower flower/bin/python: 6 0.5 27 1.6 88 2.3
   python benchmarks/timing/foundation.py: 0.33 0.25

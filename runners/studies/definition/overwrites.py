@@ -21,14 +21,14 @@ def applying_order(study: StudyFile, variants: Mapping[str, Any]) -> list[str]:
     This is the order of the study file, except that a varied section comes before any varied key inside it.
 
     Raises:
-        StudyError: two varied keys are names of the same setting, and have different values.
+        StudyError: two varied keys are names of the same setting.
         ExperimentError: a key is unknown.
     """
     full = {key: full_key(key) for key in study.vary if key not in variants}
     order: list[str] = []
     for key in study.vary:
         for other in order:
-            if key in full and full[key] == full.get(other) and not _is_one_value(study.vary[key], study.vary[other]):
+            if key in full and full[key] == full.get(other):
                 raise StudyError(f"vary.{other} and vary.{key} both set {full[key]}; leave one of them out")
         inside = [k for k, other in enumerate(order) if key in full and full.get(other, "").startswith(f"{full[key]}.")]
         order.insert(min(inside, default=len(order)), key)
@@ -131,7 +131,3 @@ def _changes_nothing(name: str, points: ReadOnlyRows, results: ReadOnlyRows) -> 
         groups[repr([value for key, value in point.items() if key != name])][repr(point[name])] = repr(relevant)
     compared = [group for group in groups.values() if len(group) > 1]
     return bool(compared) and all(len(set(group.values())) == 1 for group in compared)
-
-
-def _is_one_value(one: Any, other: Any) -> bool:
-    return isinstance(one, list) and len(one) == 1 and one == other

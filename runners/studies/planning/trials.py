@@ -11,10 +11,9 @@ import numpy as np
 from ....games.families.registry import FAMILIES
 from ....games.fleet.graphs import ARRAY_GRAPHS
 from ....topology import SCHEMES, generator_names, named
-from ...engines.capabilities import ENGINE_SUPPORT
 from ...experiments.capabilities import simulates_time
 from ...experiments.conditions import require_play
-from ...experiments.engine_settings import automatic_clock, engine_uses
+from ...experiments.engine_settings import automatic_clock, engine_uses, why_not_built_in
 from ...experiments.experiment import Experiment, ExperimentError
 from ...experiments.files.loading import experiment_of
 from ...experiments.files.overrides import given_by, override_text
@@ -162,11 +161,8 @@ class PointPlan:
 
 def require_trial(experiment: Experiment, *, played: bool = True) -> None:
     """Raises `ValueError` if an experiment cannot be a trial. Errors in building its game are left to the trials."""
-    if experiment.play.runner not in ENGINE_SUPPORT:
-        raise StudyError(
-            f"play.runner is {experiment.play.runner!r}, expected one of {', '.join(sorted(ENGINE_SUPPORT))}: studies "
-            "play on the built-in engines; add `play.runner: rounds` to `set`"
-        )
+    if problem := why_not_built_in(experiment):
+        raise StudyError(f"{problem}: studies play on the built-in engines; add `play.runner: rounds` to `set`")
     if played and experiment.data.where != "driver":
         raise StudyError("data.where is 'players', but each trial reads all its data in one process; leave it out")
     if engine_uses(experiment, "cluster") and experiment.cluster.address not in (None, "local"):

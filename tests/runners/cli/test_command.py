@@ -426,7 +426,7 @@ def test_graphs_that_change_the_players_are_refused(desk: Path) -> None:
     change = settings("changes.kind=files", "play.runner=virtual", "topology={file: first.graphml}")
     both = settings("changes.files=[[0, first.graphml], [5, second.graphml]]")
     message = complaint(call("run", "ring", *change, *both))
-    assert "graph from time 5 lacks" in message
+    assert "graph from time 5 differs in 9" in message
     assert "expected the players of the graph at time 0" in message
     message = complaint(call("run", "ring", *change, *settings("changes.files=[[0, second.graphml]]")))
     assert "the graph sequence has other players than the game; give it the same ones" in message

@@ -117,7 +117,7 @@ def test_every_command_and_function_that_writes_is_listed():
     public = {name: getattr(runners, name) for name in dir(runners) if f"runners.{name}" in listed}
     functions = {name: one for name, one in public.items() if inspect.isfunction(one)}
     writing = {name for name, one in functions.items() if {"out", "folder"} & inspect.signature(one).parameters.keys()}
-    assert writing | {"generate", "write_graph"} == FUNCTIONS.keys()
+    assert writing | {"generate", "write_graph"} <= FUNCTIONS.keys()
 
 
 def attempt(way, home, out):

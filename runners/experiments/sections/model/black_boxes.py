@@ -8,7 +8,7 @@ from .....agents import GenerativeModel, GeneratorWithClassifier
 from .....agents.models.describing.description import describe
 from .....agents.models.texts.text_judge import TextJudge
 from .....agents.models.wrapping.on_release import TrainedOnRelease
-from .....games import Dataset, Space, StepSize
+from .....games import Dataset, GameError, Space, StepSize
 from .....games.data.preprocessing.conversion import unbounded
 from .....games.model_traits import ModelFactory, ModelTraits, building_on_cpu, declared_tags, is_accelerator
 from .....games.privacy import PrivacyError
@@ -233,9 +233,10 @@ def _step_size(step: Any, kind: str) -> StepSize:
         require_name(f"key of option 'step' of model {kind!r},", name, ("size", "horizon"))
     try:
         return StepSize(**step)
-    except TypeError:
+    except TypeError, GameError:
         raise ExperimentError(
-            f"option 'step' of model {kind!r} is {step!r}, expected numbers such as {{size: 0.5, horizon: 10}}"
+            f"option 'step' of model {kind!r} is {step!r}, expected numbers such as {{size: 0.5, horizon: 10}}, with a "
+            "size above 0 and at most 1, and a horizon above 0"
         ) from None
 
 

@@ -130,7 +130,7 @@ def test_experiment_files_make_conditionals_and_empirical_players() -> None:
     with pytest.raises(UnknownNameError, match="architecture"):
         black_box("dependency-network", {"architecture": "fat"}, digits, seed=0)()
     with pytest.raises(UnknownNameError, match="option of architecture 'fast',"):
-        black_box("dependency-network", {"networks": {"depth": 4}}, digits, seed=0)()
+        black_box("dependency-network", {"networks": {"height": 4}}, digits, seed=0)()
     with pytest.raises((ExperimentError, UnknownNameError), match="variable of data set"):
         black_box("dependency-network", {"variables": ["y"]}, digits, seed=0)
 

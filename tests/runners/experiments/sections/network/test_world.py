@@ -272,7 +272,7 @@ def test_graphs_may_come_from_files(tmp_path: Path) -> None:
 
 def test_files_that_change_the_players_are_refused(tmp_path: Path) -> None:
     fewer = "\n".join(f"{(a + 1) % 4} {a} 0.6\n{a} {a} 0.4" for a in range(4))
-    with pytest.raises(SequenceError, match="graph from time 7 lacks .*4.*, expected the players of the graph at"):
+    with pytest.raises(SequenceError, match="graph from time 7 differs in 4, expected the players of the graph at"):
         from_files(tmp_path, fewer)
 
 

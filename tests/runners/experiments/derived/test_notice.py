@@ -63,7 +63,7 @@ def test_a_study_logs_once_and_its_command_only_prints(caplog, tmp_path):
     source = {"experiment": PAIR, "set": {"play.samples": 20}, "vary": {"gossip.every": [1, 2]}, "seeds": 1}
     (tmp_path / "s.yaml").write_text(yaml.safe_dump(source))
     printed = CliRunner().invoke(app, "study s.yaml --jobs 1 --out s")
-    assert printed.output.count("derived settings") == 1
+    assert printed.output.count("derived settings:") == 1
     assert notices(caplog) == []
     study("s", jobs=1)
     [message] = notices(caplog)

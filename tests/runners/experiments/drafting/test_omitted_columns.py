@@ -53,4 +53,4 @@ def test_the_printed_settings_keep_the_index_of_a_frame(tmp_path):
         return prepare(draft_experiment(tmp_path / "t.parquet", ["data.label=price", *settings]).experiment())
 
     (note,) = [line for line in prepared().notes if has_kind(line, "left out")]
-    assert "depth" in prepared(*[remedy.setting for remedy in remedies(note)]).game.space(0)
+    assert "depth" in prepared(*[remedy.setting for remedy in remedies(note)]).game.space("A")

@@ -138,5 +138,5 @@ def test_the_parts_of_mfeat_are_disjoint_and_its_views_are_paired(tmp_path):
     shuffled = load_dataset("mfeat", part="test", root=tmp_path, shuffled=["contour"]).batch
     assert shuffled["contour"][:, 0].tolist() != sorted(shuffled["contour"][:, 0]) == parts[2]["image"][:, 0].tolist()
     (tmp_path / "mfeat-kar.csv").write_text("header\n1,2\n")
-    with pytest.raises(DatasetCorrupt, match="has 1 rows of 2 columns, expected 2000 rows of 65"):
+    with pytest.raises(DatasetCorrupt, match="mfeat-kar.csv is not the published table"):
         load_dataset("mfeat", root=tmp_path)

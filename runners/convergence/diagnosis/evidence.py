@@ -392,8 +392,8 @@ def unreached_by_real_data(game: Game) -> tuple[Hashable, ...]:
     try:
         validate(game.graph)
     except UnanchoredError as error:
-        return tuple(error.players)
-    return unreached_players(game)
+        return error.players
+    return tuple(unreached_players(game))
 
 
 def player_titles(game: Game) -> list[str]:

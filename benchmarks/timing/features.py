@@ -2,7 +2,7 @@
 
     python benchmarks/timing/features.py [--data table images texts] [--scales 1 10] [--profile FOLDER]
 
-Six sites on a ring have 100 rows each of Adult, MNIST or SIB-200, times the scale. Games have the default settings, and
+Six sites on a ring have 100 rows each of Adult, MNIST or SIB-200, times the scale. Games have the defaults on `rounds`, and
 those of `study_data`, `start` and `resume` have four moves. `generate` and `predict` handle as many rows as all sites
 have. The baseline fits scikit-learn's extra trees to the pooled rows, once for each site. Each size runs in a new
 process, after a tiny run that imports the modules. The memory is the peak of that process during the call.
@@ -68,9 +68,10 @@ def command(*words: str) -> None:
 def features(data: str, count: int) -> Iterator[tuple[str, Callable[[], Any]]]:
     """Yields the name and the call of each feature. Later calls use the results of earlier ones."""
     rows, unlabelled, numbers, labels = sample(data, count)
-    short = {"play.moves": 4}
+    here = {"play.runner": "rounds"}  # The time of other processes would not be counted.
+    short = here | {"play.moves": 4}
     yield "baseline", lambda: [ExtraTreesClassifier().fit(numbers, labels) for _ in range(SITES)]
-    yield "run_data", lambda: ng.run_data(rows, **GAME, out="run")
+    yield "run_data", lambda: ng.run_data(rows, **GAME, settings=here, out="run")
     yield "generate", lambda: ng.generate("run", "site 0", rows=count).batches
     yield "predict", lambda: ng.predict("run", unlabelled, player="site 0")
     yield "report", lambda: command("report", "run")
@@ -95,7 +96,7 @@ def measure(data: str, scale: int, profiles: Path | None) -> None:
     """Prints a line for each feature."""
     warnings.simplefilter("ignore")
     with tempfile.TemporaryDirectory() as folder, contextlib.chdir(folder):
-        ng.run_data(sample(data, 20 * SITES)[0], **GAME, settings={"play.moves": 1})
+        ng.run_data(sample(data, 20 * SITES)[0], **GAME, settings={"play.moves": 1, "play.runner": "rounds"})
         for name, call in features(data, SITES * ROWS * scale):
             Path("/proc/self/clear_refs").write_text("5")  # It resets the peak of the memory.
             began = time.process_time()

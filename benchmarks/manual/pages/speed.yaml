@@ -48,7 +48,7 @@ timings:
   python benchmarks/timing/foundation.py: 0.33 0.25
   python benchmarks/timing/fleet.py: 160
   python benchmarks/timing/cluster.py costs: 73 22
-  python benchmarks/timing/features.py --scales 10: FEATURES
+  python benchmarks/timing/features.py --scales 10: 5.4 14.9 35.6 3.0 1.1 14.0 2.0 0.7 0.6 0.3 22.1 30.0 69.8 6.0 3.2 28.6 3.9 0.9 0.8 0.2 60
   python benchmarks/timing/forks.py --moves 40 --whole 1 --models module: 27 31
   python benchmarks/timing/forks.py --moves 240 --whole 1 --models trees: 38 44
   python benchmarks/cluster/sleeping_players.py: 92 82 94 88 65 44

@@ -2,7 +2,7 @@
 
     python benchmarks/timing/features.py [--data table images texts] [--scales 1 10] [--profile FOLDER]
 
-Six sites on a ring have 100 rows each of Adult, MNIST or SIB-200, times the scale. Games have the defaults on `rounds`, and
+Six sites on a ring have 100 rows each of Adult, MNIST or SIB-200, times the scale. Games play on `rounds`, and
 those of `study_data`, `start` and `resume` have four moves. `generate` and `predict` handle as many rows as all sites
 have. The baseline fits scikit-learn's extra trees to the pooled rows, once for each site. Each size runs in a new
 process, after a tiny run that imports the modules. The memory is the peak of that process during the call.

@@ -141,7 +141,7 @@ def test_failed_trials_are_rows_and_do_not_stop_the_others(tmp_path: Path) -> No
     summary = json.loads(done.stdout)
     assert (summary["trials"], summary["finished"], summary["failed"]) == (3, 3, 1)
     assert "trial 1 failed: GeneratorError: " in done.stderr
-    assert "no figure wrong: a figure asks for column 'honest_error_max', which is not in table.parquet" in done.stderr
+    assert "no figure wrong: no trial has values for it" in done.stderr
     assert (tmp_path / "s" / "right.svg").is_file()
     table = read_study(tmp_path / "s").table
     assert [error is None for error in table.column("error").to_pylist()] == [True, False, True]

@@ -184,6 +184,9 @@ def _missing(first: MetricComparison, scores: Sequence[PlayerScore], players: Pl
     sentences = []
     if names := [titles[player] for player in expected if player not in first.scores]:
         sentences.append(f"The {first.name} leaves out {names_of(names)}, whose score or baseline is undefined.")
+    if unpaired := [first.unpaired[player] for player in expected if player in first.unpaired]:
+        mean = f"{first.display.text(sum(unpaired) / len(unpaired))} {first.unit}".strip()
+        sentences.append(f"For those without a baseline, the mean {first.name} is {mean}.")
     if "before exchange" in first.means and any(one.get("generator_scored") for one in players):
         sentences.append("The score before the exchange is that of the generators.")
     return " ".join(sentences)

@@ -112,7 +112,7 @@ def test_memorised_groups_are_found():
     run = read_run("run")
     assert run.summary["leak"]["auc"] > 0.9
     assert quick_membership(run.experiment, *stored(run))[0] > 0.9
-    assert auc_by_hops(run.experiment, *stored(run), 0)[0] > 0.9
+    assert auc_by_hops(run.experiment, *stored(run), next(iter(run.graph)))[0] > 0.9
     assert "held-out group in at least" in opening_lines(audit_run(run))[0]
 
 

@@ -104,4 +104,4 @@ def test_run_names_its_files_and_its_sites():
     assert re.search(r"player (east|west) has the equivalent of only", shown)
     assert re.search(r"\((east|west)\)", shown)
     assert not re.search(r"(?<!is )player [01] (?!east|west)|\([01](, 1)?\)", shown)
-    assert json.loads(Path("run/summary.json").read_text())["gain"]["worst_player"] in ("0", "1")
+    assert json.loads(Path("run/summary.json").read_text())["gain"]["worst_player"] in ("east", "west")

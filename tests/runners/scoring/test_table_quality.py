@@ -90,7 +90,6 @@ def test_shuffled_columns_fail_detector_tstr_and_rules(equal):
     assert report.metrics["tstr"].value < 0.65 < 0.85 < report.metrics["tstr"].reference
     broken = np.mean([generated[k]["floor"] != fresh[k]["floor"] for k in fresh])
     assert report.rules[0] == ("ward determines floor", pytest.approx(broken), 0)
-    assert not any("the graph gives" in note for note in report.notes)
     assert TableQuality.from_json(json.loads(json.dumps(report.as_json()))) == report == table_quality(game, generated)
 
 

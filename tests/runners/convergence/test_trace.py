@@ -43,6 +43,7 @@ def record(time: float, *, known: bool = True, size: int | None = 2) -> Record:
 @pytest.mark.slow
 def test_memory_does_not_grow_with_the_length_of_a_run(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(traces, "_IN_MEMORY", 2**16, raising=False)
+    monkeypatch.setattr("nashgossip.runners.convergence.diagnosis.evidence._MOST_CACHED", 500)
     played = game(50)
     watching, rng = Monitor(choose_reference(played, "rounds")), np.random.default_rng(0)
     start = ClosedForm.of(played).equilibrium

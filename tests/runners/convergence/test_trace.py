@@ -53,6 +53,11 @@ def test_memory_does_not_grow_with_the_length_of_a_run(monkeypatch: pytest.Monke
         views = [PlayerView(time, mu, {"accepted": 2 * time, "outdated": 0}, {}, 1.0) for mu in means]
         return Observation(float(time), float(time), 200 * time, 200 * time, views)
 
+    first = Monitor(choose_reference(played, "rounds"))  # A first diagnosis imports its libraries.
+    for time in range(100):
+        first.read(observed(time))
+    conclude("rounds", 0, played, first, observed(100))
+
     tracemalloc.start()
     try:
         for time in range(500):

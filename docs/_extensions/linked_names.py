@@ -52,9 +52,9 @@ def _targets(objects: Any) -> dict[str, tuple[str, str]]:
         for package in PACKAGES:
             if path.startswith(package + "."):
                 short = path.removeprefix(package + ".")
-                if f"{package}.{short.partition('.')[0]}" in PACKAGES:  # `data.holdout` is a key of an experiment
+                if "." in short and not short[0].isupper():  # `data.holdout` is a key of an experiment
                     continue
-                if "." in short or "_" in short or short[0].isupper():  # `play` or `fleet` alone may be plain words
+                if "_" in short or short[0].isupper():  # `play` or `fleet` alone may be plain words
                     shorter.setdefault(short, set()).add(target)
     pages = Counter({short: len(targets) for short, targets in shorter.items()})
     for short, targets in shorter.items():

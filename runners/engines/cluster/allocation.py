@@ -22,7 +22,7 @@ from ....topology._support.machine_limits import usable_cpus
 from .amd_gpus import hip_variables
 from .errors import StartError
 from .ray_internals import ADDRESS_OPTION, warnings_of_ray
-from .session import limited_memory, loopback, nodes, own_handlers, start_head, start_reaper, why_not
+from .session import STARTS, limited_memory, loopback, nodes, own_handlers, start_head, start_reaper, why_not
 
 JOIN_S = 300.0
 """The timeout in seconds for all nodes of the Slurm job to join the Ray cluster."""
@@ -125,9 +125,9 @@ def job_cluster(
 def join_cluster(address: str, folder: str) -> int:
     """Runs a Ray node that joins the cluster at `address`, and returns an exit status.
 
-    The node runs until standard input is closed (status 0), or until the node exits by itself (status 1). The node's
-    remaining processes are then killed. The temporary `folder` is removed if this function created it. On the node of
-    the head, the function returns at once.
+    The node runs until standard input is closed (status 0). A node that exits by itself is started again, because a
+    busy machine can exceed Ray's start-up timeout of 30 s. After the fourth exit, the status is 1. The temporary
+    `folder` is removed if this function created it. On the node of the head, the function returns at once.
     """
     if os.environ["SLURMD_NODENAME"] == os.environ.get(_HEAD):
         return 0
@@ -154,12 +154,21 @@ def join_cluster(address: str, folder: str) -> int:
             stack.callback(shutil.rmtree, folder, ignore_errors=True)
         if os.stat(folder).st_uid != os.getuid():
             raise StartError(f"{folder} on this node belongs to another user; submit the job again")
+        for _ in range(STARTS):
+            _run_node(command, folder, closed)
+            if closed.is_set():
+                return 0
+    return 1
+
+
+def _run_node(command: Sequence[str], folder: str, closed: threading.Event) -> None:
+    """Runs a Ray node until it exits or `closed` is set, and then kills its remaining processes."""
+    with contextlib.ExitStack() as stack:
         with job_signals_blocked():
             variables = os.environ | start_reaper(stack, folder=folder)
             node = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, env=variables)
         while node.poll() is None and not closed.wait(0.2):
             pass
-    return 0 if closed.is_set() else 1
 
 
 @contextlib.contextmanager

@@ -210,7 +210,7 @@ def limited_memory() -> tuple[int, int] | None:
     return max(limit - store, 1), store
 
 
-_STARTS = 4
+STARTS = 4
 
 
 def start_with_retries[Started](start: Callable[[], Started]) -> Started:
@@ -220,7 +220,7 @@ def start_with_retries[Started](start: Callable[[], Started]) -> Started:
     """
     import ray
 
-    for _ in range(_STARTS - 1):
+    for _ in range(STARTS - 1):
         try:
             return start()
         except Exception as error:

@@ -1,6 +1,7 @@
 """Generates the rows and the weights of a class-balanced message; see `games.messages.balanced`."""
 
 from dataclasses import replace
+from typing import cast
 
 import numpy as np
 from numpy.typing import ArrayLike
@@ -8,14 +9,15 @@ from numpy.typing import ArrayLike
 from ..games import Batch, Space
 from ..games.messages.balanced import ClassWeights, balanced_counts, checked_shares
 from ..games.model_traits import class_variable_of
-from .deferred_calls import flush
+from .deferred_calls import call_model, flush
 from .models.protocol import GenerativeModel, ModelError, Request
 
 
-def generate_balanced(request: Request) -> tuple[Batch, ClassWeights]:
+def generate_balanced(request: Request, *, may_defer: bool = False) -> tuple[Batch, ClassWeights]:
     """Answers a request for `generate` with equally many rows of each class that the model knows, and their weights.
 
-    The call is not deferred, because the classes to generate depend on the trained model.
+    The classes depend on the trained model, so its deferred calls are run first. With `may_defer`, the rows are lazy if
+    the model can generate classes in a batched call.
 
     Raises:
         ModelError: the model failed, lacks the abilities, or returned invalid shares or rows of other classes.
@@ -29,16 +31,18 @@ def generate_balanced(request: Request) -> tuple[Batch, ClassWeights]:
     except Exception as error:
         raise ModelError.of(player, move, "class_shares", error) from error
     labels = np.repeat(np.arange(len(shares)), balanced_counts(shares, request.what))
-    return generate_classes(request, label, labels), ClassWeights(label, shares)
+    return generate_classes(request, label, labels, may_defer=may_defer), ClassWeights(label, shares)
 
 
-def generate_classes(request: Request, label: str, labels: ArrayLike) -> Batch:
+def generate_classes(request: Request, label: str, labels: ArrayLike, *, may_defer: bool = False) -> Batch:
     """Answers a request for `generate` with one row for each of the `labels`, which are values of `label`."""
     model = request.model
     given = Space((model.space[label],)).batch({label: labels})
     asked = replace(
         request, method="generate_classes" if hasattr(model, "generate_classes") else "complete", what=given
     )
+    if may_defer and getattr(type(model), "_batches_classes", False):
+        return cast("Batch", call_model(asked))
     rows: Batch = asked.answer()
     if not np.array_equal(rows[label], labels):
         cause = f"{asked.method} changed {label!r}, expected rows of the given classes"

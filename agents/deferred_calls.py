@@ -130,12 +130,12 @@ class DeferredCalls:
                 self._cancel(self._take())
 
     def add(self, request: Request) -> Batch | None:
-        """Queues a call. Returns a lazy batch for `generate`, and None for `learn`."""
+        """Queues a call. Returns None for `learn`, and otherwise a lazy batch."""
         with self._lock:
             if self._waiting >= self._most or (self._raises and self._failed):
                 self.flush()  # this also re-raises a failure that a caller has caught and ignored
             model = request.model
-            generates = request.method == "generate"
+            generates = request.method != "learn"
             previous = self.newest.get(id(model))
             stage = 0 if previous is None else previous.stage + 1
             for source in () if generates else request.what:
@@ -149,7 +149,7 @@ class DeferredCalls:
             self.newest[id(model)] = call
             self._added += 1
             self._waiting += 1
-            return call.batch(model.space, request.what) if generates else None
+            return call.batch(model.space, request.rows) if generates else None
 
     def flush(self) -> None:
         """Runs all queued calls.
@@ -209,7 +209,7 @@ class DeferredCalls:
                 call.error = self.failures[request.player] = error
                 self._failed.append((call.number, error))
             else:
-                if request.method == "generate":
+                if request.method != "learn":
                     call.keep(rows)
             for callback in call.callbacks:
                 callback()

@@ -24,7 +24,7 @@ from ..topology._support.plugins import plugin_name
 from .models.protocol import ModelError
 from .plugin_state import decode, encode, repeats_object
 
-_DELETED, _ITEMS, _OPTION = "deleted attributes", "its items", "option "
+_DELETED, _LOST, _ITEMS, _OPTION = "deleted attributes", "lost attribute", "its items", "option "
 """Special keys in the saved state of a plug-in. They contain a space, so they cannot clash with attribute names."""
 
 
@@ -125,7 +125,8 @@ class Plugin:
     def state(self, player: Hashable, move: int) -> Any:
         """Returns the plug-in's state for a checkpoint, as nested dictionaries and lists of plain values and arrays.
 
-        The result is empty if the plug-in has no state.
+        The result is empty if the plug-in has no state. If an attribute cannot be saved, the run goes on with a
+        warning, but `load` refuses the result.
 
         Raises:
             PluginError: the method `state()` raised an exception, or returned what a checkpoint cannot hold.
@@ -143,11 +144,8 @@ class Plugin:
             except TypeError:
                 problem = "a checkpoint cannot hold it"
             if problem is not None:
-                warnings.warn(
-                    f"the attribute {name!r} of the {self.name} has changed, but {problem}, so a resumed run would "
-                    "differ; define the methods state() and load(state)",
-                    stacklevel=1,
-                )
+                saved[_LOST] = f"its attribute {name!r} has changed, but {problem}; define state() and load(state)"
+                warnings.warn(f"the run cannot be resumed or forked with the {self.name}: {saved[_LOST]}", stacklevel=1)
         deleted = sorted(self._initial.keys() - variables.keys())
         return {**saved, _DELETED: deleted} if deleted else saved
 
@@ -155,12 +153,14 @@ class Plugin:
         """Restores the plug-in's state from a result of `state()`.
 
         Raises:
-            PluginError: the method `load(state)` raised an exception.
+            PluginError: the method `load(state)` raised an exception, or an attribute could not be saved.
         """
         if self._explicit:
             with self.reporting(player, move, "its state cannot be loaded:"):
                 self.owner.load(decode(tree))
             return
+        if _LOST in tree:
+            raise self.error(player, move, f"it cannot continue from the checkpoint, because {tree[_LOST]}")
         if self._original is not None:  # the state omits what had not changed yet, which may have changed by now
             self.function = copy.deepcopy(self._original)
         saved, present, owner = decode(tree), self._variables(), self.owner

@@ -3,7 +3,7 @@
 import os
 import time
 from collections import ChainMap
-from collections.abc import Callable, Hashable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, cast, final
 
@@ -159,10 +159,17 @@ class Checkpointer:
         self.save()
 
     def _load(self, tree: Mapping[str, Any]) -> None:
-        self._host.load(tree["ensemble"])
+        self._host.load(tree["ensemble"] | {"players": _drained(tree["ensemble"]["players"])})
         self._rounds.held = self._host.load_envelopes(tree["held"])
         self.incarnation = tree["incarnation"]
         self._failures.load(tree)
+
+
+def _drained(states: list[Any]) -> Iterator[Any]:
+    """Yields the states and removes them from the list, so that later players reuse the memory of earlier states."""
+    states.reverse()
+    while states:
+        yield states.pop()
 
 
 def number_from(player: Player, sequence: int) -> None:

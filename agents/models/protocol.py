@@ -290,7 +290,7 @@ class Request:
     Arguments:
         player, move: the player and the move, for error messages.
         model: the player's model.
-        method: the name of the method. Only `learn` and `generate` can be deferred.
+        method: the name of the method. `complete` cannot be deferred.
         what: the sources to learn from, the number of rows to generate, or the rows to complete.
         rng: the random generator.
         threads: the maximum number of threads (see `limited_threads`); None for the defaults of the libraries.
@@ -308,6 +308,11 @@ class Request:
     threads: int | None = None
     rounding: Callable[[Batch], Batch] | None = None
     for_message: bool = False
+
+    @property
+    def rows(self) -> int:
+        """The number of rows to generate."""
+        return int(self.what) if self.method == "generate" else len(self.what)
 
     def answer(self) -> Any:
         """Calls the model. Returns the generated rows, or None for `learn`.
@@ -341,7 +346,7 @@ class Request:
             raise ModelError.of(self.player, self.move, self.method, answer) from answer
         if self.method == "learn":
             return None
-        n, space = self.what if self.method == "generate" else len(self.what), self.model.space
+        n, space = self.rows, self.model.space
         if not isinstance(answer, Batch) or (answer.space is not space and answer.space != space) or len(answer) != n:
             given = (
                 f"{len(answer)} rows over {answer.space.names}" if isinstance(answer, Batch) else type(answer).__name__

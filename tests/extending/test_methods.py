@@ -13,7 +13,7 @@ from typer.testing import CliRunner
 from nashgossip import games
 from nashgossip.agents import ModelError, blueprints
 from nashgossip.agents.plugin_state import decode, encode
-from nashgossip.agents.plugins import Plugin
+from nashgossip.agents.plugins import Plugin, PluginError
 from nashgossip.games import Defence, Game, GameError, Gossip, Privacy
 from nashgossip.games.adversaries import Poisoner, Screen, Trust
 from nashgossip.games.theory import NoClosedFormError
@@ -351,7 +351,7 @@ class TestState:
         rng = np.random.default_rng(1)
         assert decode(encode(rng)).random() == rng.random()
 
-    def test_changed_attribute_that_cannot_be_saved_warns(self):
+    def test_changed_attribute_that_cannot_be_saved_allows_play_but_no_continuation(self):
         class Rule:
             def __init__(self):
                 self.constant, self.changing = lambda: 1, bytearray(1)
@@ -360,9 +360,15 @@ class TestState:
                 self.changing[0] += 1
                 return 1, {}
 
-        with pytest.warns(UserWarning, match="attribute 'changing' .* a resumed run would differ") as caught:
+        with pytest.warns(UserWarning, match="cannot be resumed .* attribute 'changing'") as caught:
             play(ring(rule=Rule()), moves=1, keep_states=True)
         assert not any("'constant'" in str(one.message) for one in caught)
+        plugin = Plugin("weighting rule", Rule())
+        plugin.function(None)
+        with pytest.warns(UserWarning, match="cannot be resumed"):
+            state = plugin.state("a", 1)
+        with pytest.raises(PluginError, match="cannot continue from the checkpoint, because its attribute 'changing'"):
+            Plugin("weighting rule", Rule()).load(state, "a", 1)
 
     def test_object_that_cannot_be_copied_is_refused(self):
         locked = methods.Fixed()

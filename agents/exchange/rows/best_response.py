@@ -171,7 +171,7 @@ class BestResponse(Exchanger):
 
 def _rows(player: Participant, rng: Any, rounding: Callable[[Batch], Batch] | None, n: int) -> Generated:
     request = Request(player.name, player.moves, player.model, "generate", n, rng, player.threads, rounding, True)
-    return generate_balanced(request) if player.spec.balanced else (call_model(request), None)
+    return generate_balanced(request, may_defer=True) if player.spec.balanced else (call_model(request), None)
 
 
 def _unsent_rows(player: Participant, move: int, draw: int, *, balanced: bool) -> Generate:

@@ -14,7 +14,7 @@ from ....games.variables.variable import is_text
 from ....topology._support.values.counts import require_count
 from ....topology._support.values.mappings import by_key, only
 from ..numerics import normalised, totals_by
-from ..protocol import Array, Indices, Source, State, contributing, not_learned
+from ..protocol import Array, Indices, Mask, Source, State, contributing, not_learned
 
 
 class NgramModel:
@@ -107,7 +107,10 @@ class NgramModel:
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """Samples n words."""
         contexts = self._learned()
-        rows = self._walk(n, lambda t, alive, ids: contexts.draw(ids, rng, first=t == 0, smooth=self._smooth_samples))
+        if self._smooth_samples:
+            rows = self._walk(n, lambda t, alive, ids: contexts.draw(ids, rng, first=t == 0))
+        else:
+            rows = contexts.counted_sequences(n, self._spellings.length, rng)
         return self.space.batch(self._spellings.decode(rows))
 
     def log_density(self, batch: Batch) -> Array:
@@ -128,13 +131,9 @@ class NgramModel:
         """
         contexts, rows = self._learned(), self._spellings.encode(batch)
         p = np.full((len(rows), self._spellings.length + 1), np.nan)
-
-        def read(t: int, alive: Indices, ids: list[Indices]) -> Indices:
-            symbols: Indices = rows[alive, t]
-            p[alive, np.where(symbols == contexts.end, -1, t)] = contexts.probabilities(ids, symbols, first=t == 0)
-            return symbols
-
-        self._walk(len(rows), read)
+        owners, positions = np.nonzero(_before_padding(rows, contexts.end))
+        symbols = rows[owners, positions]
+        p[owners, np.where(symbols == contexts.end, -1, positions)] = contexts.along(symbols, positions == 0)
         with np.errstate(divide="ignore"):
             return np.asarray(np.log(p, out=p))
 
@@ -333,12 +332,13 @@ class Contexts:
         self._has_empty = bool(weights[rows[:, 0] == self.end].sum() > 0)
         self._depths: list[_Counts] = []
         radix = self.size + 1  # the start is an extra symbol that occurs only in contexts
-        alive = np.cumsum(rows == self.end, axis=1) - (rows == self.end) == 0  # the first end symbol too
+        alive = _before_padding(rows, self.end)
         alive[:, rows.shape[1] - margin :] = False
         owners, positions = np.nonzero(alive)  # Most of a row may be padding.
         letters = rows[alive].astype(np.int64)
         mass = weights[owners]
         numbers = np.zeros_like(letters)  # context index at each position; −1 if it would extend before the start
+        ngrams = np.zeros_like(letters)  # the index of the n-gram that ends at each position
         for depth in range(order):
             here = numbers >= 0
             if not here.any():  # no sequence is this long
@@ -347,12 +347,12 @@ class Contexts:
             counts = totals_by(place, mass[here])
             if depth == 0:  # the start symbol, which is never sampled
                 keys, counts = np.append(keys, self.size), np.append(counts, 0.0)
-            self._depths.append(_Counts(keys, counts, radix, contexts=len(self._depths[-1].keys) if depth else 1))
-            # A context extended by its next symbol is the context of the next position at the next depth.
-            numbers = np.full_like(letters, _UNSEEN)
-            numbers[here] = place
-            numbers = np.roll(numbers, 1)
-            numbers[positions == 0] = len(keys) - 1 if depth == 0 else _UNSEEN
+            table = _Counts(keys, counts, radix, contexts=len(self._depths[-1].keys) if depth else 1)
+            table.suffixes[place] = ngrams[here]
+            self._depths.append(table)
+            ngrams = np.full_like(letters, _UNSEEN)
+            ngrams[here] = place
+            numbers = self._as_contexts(ngrams, positions == 0, depth)
         unigrams = self._depths[0]
         self.symbols: list[int] = unigrams.keys[unigrams.counts > 0].tolist()  # the symbols seen, sorted
         self._ends = float(unigrams.counts[unigrams.keys == self.end].sum())
@@ -378,20 +378,30 @@ class Contexts:
         if no_end:
             p = np.where(symbols == self.end, 0.0, p / (1.0 - self._base[self.end]))
         for depth, numbers in enumerate(ids):
-            total, spread = self._masses(depth, numbers, no_end)
             place = self._depths[depth].find(numbers, symbols)
-            count = np.where(place >= 0, self._depths[depth].counts[place], 0.0)
-            if depth == 0 and no_end:
-                count = np.where(symbols == self.end, 0.0, count)
-            p = np.where(total > 0, (count + spread * p) / np.where(total > 0, total + spread, 1.0), p)
+            if no_end:
+                place[symbols == self.end] = _UNSEEN
+            p = self._interpolated(depth, numbers, place, p, no_end)
         return p
 
-    def draw(self, ids: Sequence[Indices], rng: np.random.Generator, *, first: bool, smooth: bool) -> Indices:
+    def along(self, symbols: Indices, is_first: Mask) -> Array:
+        """Returns the probability of each symbol of concatenated sequences, whose first symbols `is_first` marks."""
+        p = self._base[symbols]
+        numbers = np.zeros_like(symbols)
+        for depth, table in enumerate(self._depths):
+            seen = np.flatnonzero(numbers >= 0)
+            ngrams = np.full_like(symbols, _UNSEEN)
+            ngrams[seen] = table.find(numbers[seen], symbols[seen])
+            p[seen] = self._interpolated(depth, numbers[seen], ngrams[seen], p[seen], no_end=False)
+            numbers = self._as_contexts(ngrams, is_first, depth)
+        p[is_first] = self.probabilities(self.start(int(is_first.sum())), symbols[is_first], first=True)
+        return p
+
+    def draw(self, ids: Sequence[Indices], rng: np.random.Generator, *, first: bool) -> Indices:
         """Samples the next symbol of each sequence from p(· | context), `[n]`.
 
         The distribution is a mixture over context lengths. A context length is therefore sampled first, and then one of
-        the symbols that followed the context of that length in training. Without `smooth`, the longest context that
-        was seen is always taken.
+        the symbols that followed the context of that length in training.
         """
         no_end = first and not self._has_empty
         n = len(ids[0])
@@ -399,19 +409,66 @@ class Contexts:
         for depth in reversed(range(len(ids))):
             table = self._depths[depth]
             total, spread = self._masses(depth, ids[depth], no_end)
-            here = (symbols == _UNSEEN) & (rng.random(n) * (total + smooth * spread) < total)
+            here = (symbols == _UNSEEN) & (rng.random(n) * (total + spread) < total)
             begin = table.first[np.maximum(ids[depth], 0)]
             # the end symbol, and the start after it, come last among those that follow the empty context
             goal = table.sums[begin] + rng.random(n) * total
             place = np.clip(np.searchsorted(table.sums, goal, side="right") - 1, 0, len(table.keys) - 1)
             symbols = np.where(here, table.keys[place] % table.radix, symbols)
-            if not smooth and _UNSEEN not in symbols:
-                break
         left = symbols == _UNSEEN
         if left.any():
             law = np.where(np.arange(self.size) == self.end, 0.0, self._base) if no_end else self._base
             symbols[left] = rng.choice(self.size, int(left.sum()), p=normalised(law))
         return symbols
+
+    def counted_sequences(self, n: int, length: int, rng: np.random.Generator) -> Indices:
+        """Samples n sequences without smoothing, `[n, length]`. Each symbol follows the longest context that was seen.
+
+        The contexts of all lengths are numbered together, and each count leads to the next context. A step then needs
+        one search. It takes the random numbers that `draw` takes down to the shortest context in use, so that a stored
+        run generates the same texts in each release.
+        """
+        tables = self._depths
+        sizes = [len(table.totals) for table in tables]
+        offsets = np.cumsum([0, *sizes])
+        depths = np.repeat(np.arange(len(tables)), sizes)
+        totals = np.concatenate([table.totals for table in tables])
+        symbols = np.concatenate([table.keys % table.radix for table in tables])
+        sums = np.cumsum(np.concatenate([table.counts for table in tables]))
+        lows = np.cumsum(totals) - totals
+        following = [np.zeros(1, np.int64)]
+        for depth, table in enumerate(tables):
+            shorter = following[-1][table.suffixes]
+            if depth + 1 < len(tables):
+                shorter = np.where(tables[depth + 1].totals > 0, offsets[depth + 1] + np.arange(len(shorter)), shorter)
+            following.append(shorter)
+        successors = np.concatenate(following[1:])
+
+        rows = np.full((n, length), self.end)
+        alive = np.arange(n)
+        contexts = np.full(n, following[1][-1])  # The start is the last unigram.
+        for t in range(length):
+            if not len(alive):
+                break
+            skipped = min(t + 1, len(tables) - 1) - depths[contexts]
+            shares = rng.random((skipped.max() + 1, 2, len(alive)))[skipped, 1, np.arange(len(alive))]
+            chosen = sums[:-1].searchsorted(lows[contexts] + shares * totals[contexts], side="right")
+            rows[alive, t] = written = symbols[chosen]
+            going = written != self.end
+            alive, contexts = alive[going], successors[chosen[going]]
+        return rows
+
+    def _as_contexts(self, ngrams: Indices, is_first: Mask, depth: int) -> Indices:
+        """Returns the context of each position at the next depth, which is the n-gram that ends just before it."""
+        numbers = np.roll(ngrams, 1)
+        numbers[is_first] = len(self._depths[0].keys) - 1 if depth == 0 else _UNSEEN
+        return numbers
+
+    def _interpolated(self, depth: int, numbers: Indices, place: Indices, shorter: Array, no_end: bool) -> Array:
+        """Returns p(a | h) from the indices of the contexts h, those of the counts c(h, a), and p(a | h′)."""
+        total, spread = self._masses(depth, numbers, no_end)
+        count = np.where(place >= 0, self._depths[depth].counts[place], 0.0)
+        return np.where(total > 0, (count + spread * shorter) / np.where(total > 0, total + spread, 1.0), shorter)
 
     def _masses(self, depth: int, numbers: Indices, no_end: bool) -> tuple[Array, Array]:
         """Returns the total count c(h) and the smoothing weight s·T(h) of each context h.
@@ -423,6 +480,13 @@ class Contexts:
         if depth == 0 and no_end:
             total, kinds = total - self._ends, kinds - (self._ends > 0)
         return total, self._smoothing * kinds * (total > 0)
+
+
+def _before_padding(rows: NDArray[np.integer], end: int) -> Mask:
+    """Returns which positions hold a letter or the first end symbol of their row."""
+    alive = np.ones(rows.shape, bool)
+    alive[:, 1:] = rows[:, :-1] != end
+    return alive
 
 
 class _Counts:
@@ -438,6 +502,7 @@ class _Counts:
         self.first = np.searchsorted(keys, np.arange(contexts) * radix)  # the offset of each context's counts
         self.totals = totals_by(keys // radix, counts, contexts)  # c(h)
         self.kinds = totals_by(keys // radix, counts > 0, contexts)  # T(h)
+        self.suffixes = np.zeros_like(keys)  # the index of (h′, a) at the previous depth
 
     def find(self, numbers: Indices, symbols: Indices) -> Indices:
         """Looks up pairs (context, next symbol), and returns the position of each pair in the array of counts.

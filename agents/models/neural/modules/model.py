@@ -119,6 +119,7 @@ class ModuleModel:
     40
     """
 
+    _batches_classes = True
     model_tags = ModelTags(label=True, few_exchanges=True)
     _model_description = Description(trains_on_release=True, takes_pixels=True, without_scores=_WITHOUT_SCORES)
 
@@ -196,7 +197,7 @@ class ModuleModel:
     def at_once(
         self, method: str, models: Sequence[ModuleModel], requests: Sequence[tuple[Any, ...]]
     ) -> list[tuple[Any] | None]:
-        """Calls `learn` or `generate` for 16 or more models as one stacked network; see `Batchable.at_once`."""
+        """Trains or samples 16 or more models as one stacked network; see `Batchable.at_once`."""
         return run_stacked(method, models, requests)
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
@@ -260,7 +261,7 @@ class ModuleModel:
         return self._shares.copy()
 
     def _generate_classes(self, batch: Batch, rng: np.random.Generator) -> Batch:
-        return self._sample(self._sampling_for(batch[str(self.label)], rng))
+        return self._sample(self._sampling_of(batch, rng))
 
     # --- training -----------------------------------------------------------------------------------------------------
 
@@ -354,11 +355,13 @@ class ModuleModel:
 
     # --- sampling -----------------------------------------------------------------------------------------------------
 
-    def _sampling_of(self, n: int, rng: np.random.Generator) -> Sampling:
-        ends = self._class_shares().cumsum()
-        return self._sampling_for((ends / ends[-1]).searchsorted(rng.random(n), "right"), rng)  # `choice` is slower.
-
-    def _sampling_for(self, classes: NDArray[Any], rng: np.random.Generator) -> Sampling:
+    def _sampling_of(self, wanted: int | Batch, rng: np.random.Generator) -> Sampling:
+        """Prepares the sampling of a number of rows, or of a row for each class in a batch."""
+        if isinstance(wanted, Batch):
+            classes = wanted[str(self.label)]
+        else:
+            ends = self._class_shares().cumsum()
+            classes = (ends / ends[-1]).searchsorted(rng.random(wanted), "right")  # `choice` is slower.
         if not len(classes):
             return Sampling(classes, (), 0)
         # A single row is repeated, because modules often fail on it, as with `squeeze()`.

@@ -63,7 +63,7 @@ class Sampling(NamedTuple):
 
 
 def run_stacked(method: str, models: Sequence[_Model], requests: Sequence[tuple[Any, ...]]) -> list[tuple[Any] | None]:
-    """Calls `learn` or `generate` for models of one kind; see `Batchable.at_once`."""
+    """Calls `learn`, `generate` or `generate_classes` for models of one kind; see `Batchable.at_once`."""
     if len(models) < _FEWEST or any(model._can_stack.get(method) is False for model in models):
         return [None] * len(models)
     use_threads(models[0]._threads)

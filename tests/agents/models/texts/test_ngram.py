@@ -2,6 +2,7 @@
 
 import itertools
 import re
+from collections import Counter
 from typing import Any
 
 import numpy as np
@@ -233,3 +234,20 @@ def test_a_model_that_knows_nothing_has_a_state_too() -> None:
     model.load(NgramModel(ONE).state())
     with pytest.raises(ValueError, match="has not learned yet"):
         model.generate(1, rng())
+
+
+@pytest.mark.parametrize("order", [2, 3, 9])
+def test_the_letters_of_a_word_have_its_probability(order):
+    model = taught(ONE, Source(words("abcab abd bca ddcabe"), 1.0), order=order, margin=1)
+    scored = words("abcab e abde cabcab dd")
+    assert np.nansum(model.byte_log_density(scored), axis=1) == pytest.approx(model.log_density(scored))
+
+
+def test_samples_without_smoothing_follow_the_longest_counted_context():
+    # The margin leaves "bc" without a successor, so the word goes on as after "c".
+    model = taught(
+        ONE, Source(words("eab cd"), 0.5), Source(words("ddabce"), 0.5), order=3, margin=1, smooth_samples=False
+    )
+    drawn = Counter(LATIN.decode(model.generate(6000, rng())["latin"]))
+    expected = {"cd": 1 / 4, "eab": 1 / 12, "eabcd": 1 / 6, "ddab": 1 / 6, "ddabcd": 1 / 3}
+    assert {word: count / 6000 for word, count in drawn.items()} == pytest.approx(expected, abs=0.025)  # 4 errors

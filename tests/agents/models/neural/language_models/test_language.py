@@ -273,7 +273,7 @@ def test_memory_guard_counts_activations_and_the_other_models_of_the_process(mon
     assert few.kept == few.step == 16 * sum(p.numel() for p in first.network.parameters())
     monkeypatch.setattr(language_memory, "_LIVE", WeakKeyDictionary())
     monkeypatch.setattr(language_memory, "memory_limit", lambda: few.peak)
-    with pytest.raises(MemoryLimitError, match=r"to train, and this machine or job has 0.\d GB; reduce the model's"):
+    with pytest.raises(MemoryLimitError, match=r"in its process, and this machine or job has 0.\d GB; reduce the"):
         first.learn([Source(long, 1.0)], np.random.default_rng(0))
     second.learn([Source(short, 1.0)], np.random.default_rng(0))
     with pytest.raises(MemoryLimitError, match="including any other language models in its process"):

@@ -10,6 +10,7 @@ from torch import nn
 
 import nashgossip as ng
 from nashgossip.agents import ModelError, Source
+from nashgossip.agents.balancing import generate_balanced
 from nashgossip.agents.deferred_calls import call_model, run_batched
 from nashgossip.agents.models.neural import ModuleModel
 from nashgossip.agents.models.protocol import Request
@@ -211,6 +212,21 @@ def test_a_failure_is_that_of_one_player():
     assert "LossError" in str(results[3])
     call(alone, "learn", sources, 0, together=False)
     assert torch.equal(models[4].network.centres.weight, alone[4].network.centres.weight)
+
+
+def test_balanced_messages_are_sampled_in_a_stack():
+    models = models_of(VAE)
+    call(models, "learn", sources, 0, together=True)
+
+    def requests():
+        return [Request(k, 0, one, "generate", 10, np.random.default_rng(k)) for k, one in enumerate(models)]
+
+    stacked = run_batched({one.player: partial(generate_balanced, one, may_defer=True) for one in requests()})
+    assert models[0]._can_stack["generate_classes"]
+    for (rows, weights), (alone, own_weights) in zip(stacked.values(), map(generate_balanced, requests()), strict=True):
+        assert rows["c"].tolist() == [0, 0, 0, 0, 1, 1, 1, 2, 2, 2]
+        assert rows["x"] == pytest.approx(alone["x"], abs=1e-4)
+        assert np.array_equal(weights.shares, own_weights.shares)
 
 
 def test_a_game_does_not_depend_on_which_players_move_together(tmp_path):

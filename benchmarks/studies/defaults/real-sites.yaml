@@ -7,7 +7,6 @@ experiment:
   cares_about: own
   topology: {generator: complete, arguments: {n: 8}}
   data: {source: table, file: runs/defaults/sites-churn.csv, label: target, player: site, holdout: 0.5, train_rows: 60}
-  model: {options: {faithful: true}}
   play: {runner: rounds}
 variants:
   table:

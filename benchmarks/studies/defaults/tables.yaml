@@ -12,7 +12,6 @@ experiment:
     split: {kind: dirichlet, options: {concentration: 1.0}}
     test_share: 0.25
     holdout: test
-  model: {options: {faithful: true}}
   play: {runner: rounds}
 variants:
   table:

@@ -349,9 +349,10 @@ def _script_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None, axis
             values = _drawn(view.figures(name, at), columns)
             if np.isfinite(values).any():
                 measures[name] = {"label": filled_in(label, view._reference), **_packed(values)}
-    has_rule = view.experiment.alpha.rule is not None  # The drawing then has the last weights.
-    if drawing is not None and drawing.influence is not None and (has_rule or view.frame("weights").empty):
-        label = f"influence (mean share in all models{', with the last weights' if has_rule else ''})"
+    # The drawing has the last weights of a rule. Only those of `learned` are known to settle.
+    learned = view._learns_weights
+    if drawing is not None and drawing.influence is not None and (learned or view.frame("weights").empty):
+        label = f"influence (mean share in all models{', with the last weights' if learned else ''})"
         measures["influence"] = {"label": label, **_packed(drawing.influence[None])}
     return {
         "times": _json_numbers(view.times[at]),
@@ -360,7 +361,7 @@ def _script_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None, axis
         "axis": {"label": timeline.label, "positions": _json_numbers(timeline.positions[at]), "marks": timeline.marks},
         "curves": {name: values for name, values in curves.items() if any(v is not None for v in values)},
         "predicted": {
-            "floor": predicted.get("noise_floor_rms"),
+            "floor": None if learned else view.floor,
             "rate": predicted.get("rate"),
             "since": timeline.last_change,
         },

@@ -12,6 +12,7 @@ import pyarrow as pa
 from ...games.data.spec import OWN_FILES
 from ...games.game import Game, titles_of, with_titles
 from ...games.model_hooks import users_model
+from ...topology._support.plugins import split_reference
 from ...topology._support.user_code.identity import accepting_side_effects
 from ..answers.building import counted_scores, final_answer
 from ..answers.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS
@@ -254,8 +255,16 @@ class Run(RunFiles):
         return (self.prediction or {}).get("noise_floor_rms")
 
     @property
+    def _learns_weights(self) -> bool:
+        """Whether the rule is `learned`. The noise floor then refers to the last weights, unlike the records."""
+        rule = self.experiment.alpha.rule
+        return rule is not None and split_reference("weighting rule", rule)[0] == "learned"
+
+    @property
     def _reference(self) -> str:
-        """The name of the point from which the run's distances are measured."""
+        """The name of the point from which the distances in the run's records are measured."""
+        if self._learns_weights:
+            return "equilibrium of the first weights"
         return reference_name((self.prediction or {}).get("long_run"))
 
     def frame(self, name: str = "run") -> Any:

@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from nashgossip import games
+from nashgossip import draw_convergence, games
 from nashgossip.agents import ModelError, blueprints
 from nashgossip.agents.plugin_state import decode, encode
 from nashgossip.agents.plugins import Plugin, PluginError
@@ -453,6 +453,14 @@ def test_report_of_a_rule_shows_its_weights_and_no_equilibrium(tmp_path):
     assert "The aggregation weights that the weighting rule chose." in page
     for claim in ("model (row) at equilibrium", "mean share in all models", "The spectral radius", "consent"):
         assert claim not in page
+
+
+def test_stored_curve_of_learned_weights_names_its_reference_and_has_no_floor_of_another(tmp_path):
+    run = run_experiment("ring", ["alpha.rule=learned", "play.moves=12"], out=str(tmp_path / "run"), progress=False)
+    panel = draw_convergence(run).axes[0]
+    assert run.floor < run.frame()["error_rms"].iloc[-1] / 100
+    assert "equilibrium of the first weights" in panel.get_ylabel()
+    assert [line.get_label() for line in panel.lines] == ["measured"]
 
 
 def test_settled_run_with_a_rule_is_not_held_to_the_equilibrium_of_the_graph():

@@ -62,7 +62,8 @@ def _curves_of(run: Outcome | Run, axis: str | None) -> Curves:
             np.interp(times, at, [row[k] for row in rows], np.nan, np.nan) for k in ("rms", "low", "high")
         )
         band = rms, low, high
-    curves = Curves(timeline, times, errors, largest, band=band, floor=run.floor, reference=run._reference)
+    floor = None if run._learns_weights else run.floor
+    curves = Curves(timeline, times, errors, largest, band=band, floor=floor, reference=run._reference)
     # An unfinished run has no summary yet, but black-box models never have a regret.
     is_mmd = np.isnan(largest).all() if run.summary is None else "mmd" in run.summary
     if not is_mmd:

@@ -75,7 +75,16 @@ def language_model(tmp_path_factory):
 
 def test_every_script_has_a_test():
     untested = {file.stem for file in SCRIPTS.glob("*.py") if f"test_{file.stem}" not in globals()}
-    assert untested == {"fedavg_fluke"}  # It runs only in an environment with fluke.
+    assert untested == {"fedavg_fluke", "small_vae"}  # The first needs fluke, and the second is only imported.
+
+
+@pytest.mark.exhaustive
+def test_features():
+    if not Path(os.environ.get("NASHGOSSIP_DATA", ""), "adult").is_dir():
+        pytest.skip("the script needs Adult in NASHGOSSIP_DATA")
+    rows = list(csv.DictReader(output("features", "--data", "table", "--scales", "1").splitlines()))
+    assert len({row["feature"] for row in rows}) == 13
+    assert all(float(row["megabytes"]) > 0 for row in rows)
 
 
 def test_actor_start():

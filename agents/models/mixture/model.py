@@ -408,7 +408,7 @@ class LowRankMixtureModel:
         return self._are_alike(sources) and len(self._values) == 1 and len(self._values[0].shape) > 1
 
     def _mixture_with(self, covariance: str, sources: Sequence[Source], rng: np.random.Generator) -> Mixture:
-        labels = [self._labels(s.batch) for s in sources]
+        labels = [self._labels(s.batch).copy() for s in sources]
         pooled = covariance == "pooled"
         shared = covariance == "shared"
         scale_of = Scale.by_column if shared else partial(Scale.of, by_value=not self._are_images(sources))
@@ -431,6 +431,7 @@ class LowRankMixtureModel:
                 if len(rows):
                     batch = source.batch.select(rows)
                     values, drawn = mixture.draw(batch, y[rows], rng)
+                    y[rows] = drawn  # If labels were drawn anew, one class could take over a whole source.
                     whole = _joined(observed, {**batch.arrays, **values})
                     filled.append(Source(whole, source.weight * len(rows) / len(y), source.own))
                     guessed.append(drawn)

@@ -38,6 +38,9 @@ def pooled_components(
     as in linear discriminant analysis, and classes with many rows have their own. With m private rows, the ridge
     (k / (k + m))² is added to their scatter. Received rows get none, so that it does not accumulate in the graph.
 
+    Rows without a label contribute only to P. Sources differ in their spread, above all if some are protected by noise.
+    One class would otherwise take the spread of such a source, and with it all of its rows.
+
     Arguments:
         labels: the classes of the rows of each source, which are negative if the source lacks the label.
 
@@ -119,7 +122,7 @@ def _em_step(fit: ClassGaussians, groups: Sequence[_Group], members: Sequence[Ar
         for (group, weights), mass, (mean, scatter) in zip(parts, masses, moments, strict=True):
             scatter = mass * (scatter + np.outer(mean - means[c], mean - means[c]))
             rows = min(effective_rows(weights), mass / group.weights.min())
-            own = rows / (rows + _PRIOR_ROWS * max(int(group.seen.sum()), 1))
+            own = 0.0 if group.member is None else rows / (rows + _PRIOR_ROWS * max(int(group.seen.sum()), 1))
             pooled += scatter
             covariances[c] += own * scatter
             borrowed[c] += (1 - own) * mass

@@ -60,7 +60,7 @@ def test_nothing_is_logged_if_nothing_is_derived(caplog):
 
 @pytest.mark.slow
 def test_a_study_logs_once_and_its_command_only_prints(caplog, tmp_path):
-    source = {"experiment": PAIR, "set": {"play.samples": 20}, "vary": {"gossip.every": [1, 2]}, "seeds": 1}
+    source = {"experiment": PAIR, "set": {"play.samples": 20}, "vary": {"play.every": [1, 2]}, "seeds": 1}
     (tmp_path / "s.yaml").write_text(yaml.safe_dump(source))
     printed = CliRunner().invoke(app, "study s.yaml --jobs 1 --out s")
     assert printed.output.count("derived settings:") == 1

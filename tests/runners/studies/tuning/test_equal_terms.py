@@ -119,7 +119,7 @@ def test_the_time_of_a_personal_network_includes_its_training(digits, tmp_path):
     ready = timed["simulated_time"] + 5 * 64 * 0.01 / 0.5
     assert timed["time_within_enough"] == pytest.approx(ready)
     assert (timed["accuracy_within_enough"], timed["accuracy_within_short"]) == (timed["accuracy_mean"], None)
-    assert any("example_time=None train personal models in no time" in note for note in found.notes)
+    assert any("example_time=none train personal models in no time" in note for note in found.notes)
     lines = draw_figure(found, "time").axes[0].lines
     assert [line.get_xdata().tolist() for line in lines] == [[pytest.approx(ready)], [free["simulated_time"]]]
     assert all(line.get_marker() != "none" for line in lines)

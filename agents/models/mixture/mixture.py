@@ -110,7 +110,7 @@ class Mixture:
 
     @staticmethod
     def fit_pooled(
-        columns: Columns, sources: Sequence[Source], labels: Sequence[Indices], rng: np.random.Generator
+        columns: Columns, sources: Sequence[Source], labels: Sequence[Indices], rng: np.random.Generator, *, noisy: bool
     ) -> Mixture:
         """Fits one component to each class, from sources that may lack variables and labels; see `pooled_components`.
 
@@ -122,7 +122,7 @@ class Mixture:
         if not varying:
             raise TooFewRowsError(_TOO_FEW_ROWS)
         known = {v.name: np.unique(np.concatenate([*map(fingerprints, rows[v.name])])) for v in identifying(varying)}
-        return Mixture(columns, tuple(pooled_components(columns, sources, labels, rng)), known)
+        return Mixture(columns, tuple(pooled_components(columns, sources, labels, rng, noisy=noisy)), known)
 
     @property
     def labels(self) -> Indices:

@@ -422,7 +422,8 @@ class LowRankMixtureModel:
         )
         if self._are_alike(sources) and not pooled:
             return fit(columns, sources, labels, rng)
-        mixture = Mixture.fit_pooled(columns, sources, labels, rng)
+        noisy = not self._faithful
+        mixture = Mixture.fit_pooled(columns, sources, labels, rng, noisy=noisy)
         observed = [v for v in self._values if any(v.name in s.batch.space for s in sources)]
         for _ in range(0 if pooled else _IMPUTATIONS):
             filled, guessed = [], []
@@ -431,7 +432,8 @@ class LowRankMixtureModel:
                 if len(rows):
                     batch = source.batch.select(rows)
                     values, drawn = mixture.draw(batch, y[rows], rng)
-                    y[rows] = drawn  # If labels were drawn anew, one class could take over a whole source.
+                    if noisy:  # If labels were drawn anew, one class could take over a whole source.
+                        y[rows] = drawn
                     whole = _joined(observed, {**batch.arrays, **values})
                     filled.append(Source(whole, source.weight * len(rows) / len(y), source.own))
                     guessed.append(drawn)

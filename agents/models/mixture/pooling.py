@@ -29,7 +29,7 @@ _STARTS, _STEPS = 3, 3
 
 
 def pooled_components(
-    columns: Columns, sources: Sequence[Source], labels: Sequence[Indices], rng: np.random.Generator
+    columns: Columns, sources: Sequence[Source], labels: Sequence[Indices], rng: np.random.Generator, *, noisy: bool
 ) -> list[Component]:
     """Fits a Gaussian to each class that occurs in `labels`. Missing variables and labels are completed by EM.
 
@@ -38,11 +38,10 @@ def pooled_components(
     as in linear discriminant analysis, and classes with many rows have their own. With m private rows, the ridge
     (k / (k + m))² is added to their scatter. Received rows get none, so that it does not accumulate in the graph.
 
-    Rows without a label contribute only to P. Sources differ in their spread, above all if some are protected by noise.
-    One class would otherwise take the spread of such a source, and with it all of its rows.
-
     Arguments:
         labels: the classes of the rows of each source, which are negative if the source lacks the label.
+        noisy: whether the sources are protected by noise, which gives each another spread. Rows without a label then
+            contribute only to P, or else one class would take the spread of their source, and with it all its rows.
 
     Sources: Friedman, *Regularized Discriminant Analysis*, 1989; Ghahramani & Jordan, *Supervised Learning from
     Incomplete Data via an EM Approach*, 1994.
@@ -58,7 +57,7 @@ def pooled_components(
         fit = _independent_fit(groups, members, blocks)
         members = _members(fit, groups)
     for _ in range(1 if labelled and all(g.seen.all() for g in groups) else _STEPS):
-        fit = _em_step(fit, groups, members)
+        fit = _em_step(fit, groups, members, noisy)
         members = _members(fit, groups)
     offsets, residual = _remainder(columns, groups, members, basis)
     rows = effective_rows(np.concatenate([g.weights for g in groups]))
@@ -110,7 +109,7 @@ def _moments(fit: ClassGaussians, c: int, group: _Group, weights: Array) -> tupl
     return fit.means[c] + (mean - fit.means[c, seen]) @ slope, covariance + slope.T @ (scatter - known) @ slope
 
 
-def _em_step(fit: ClassGaussians, groups: Sequence[_Group], members: Sequence[Array]) -> ClassGaussians:
+def _em_step(fit: ClassGaussians, groups: Sequence[_Group], members: Sequence[Array], noisy: bool) -> ClassGaussians:
     """Returns the Gaussians of the rows after `fit` has completed them."""
     shares, borrowed = np.zeros_like(fit.shares), np.zeros_like(fit.shares)
     means, covariances, pooled = fit.means.copy(), np.zeros_like(fit.covariances), np.zeros_like(fit.covariances[0])
@@ -122,7 +121,9 @@ def _em_step(fit: ClassGaussians, groups: Sequence[_Group], members: Sequence[Ar
         for (group, weights), mass, (mean, scatter) in zip(parts, masses, moments, strict=True):
             scatter = mass * (scatter + np.outer(mean - means[c], mean - means[c]))
             rows = min(effective_rows(weights), mass / group.weights.min())
-            own = 0.0 if group.member is None else rows / (rows + _PRIOR_ROWS * max(int(group.seen.sum()), 1))
+            own = rows / (rows + _PRIOR_ROWS * max(int(group.seen.sum()), 1))
+            if noisy and group.member is None:
+                own = 0.0
             pooled += scatter
             covariances[c] += own * scatter
             borrowed[c] += (1 - own) * mass

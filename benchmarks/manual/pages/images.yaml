@@ -43,6 +43,8 @@ figures:
     - 'largest standard error {100 * max(errors.accuracy_mean()):.1}'
   federated-lda:
     - '{100 * accuracy_mean("fashion"):.1} % with {bytes("fashion") / 1e6:.0} MB'
+  speech-protected:
+    - '{100 * accuracy_ear("game"):.1±} %'
   federated-em:
     - '{100 * accuracy_ear():.1±} %'
 published:

@@ -13,6 +13,7 @@ from nashgossip.agents import LowRankMixtureModel, Source, check_model
 from nashgossip.agents.models.mixture.protected.noise import noisy_covariance, noisy_mean
 from nashgossip.agents.models.protocol import TooFewRowsError
 from nashgossip.games import Space, SpaceError, Variable
+from nashgossip.runners import run_experiment
 
 LABEL = Variable("c", "categorical", categories=3)
 
@@ -219,3 +220,11 @@ def test_many_pixels_give_the_same_mixture_in_single_precision(monkeypatch):
     monkeypatch.setattr("nashgossip.agents.models.mixture.protected.coding._MOST_DOUBLES", 0)
     single = fitted(rows).generate(500, np.random.default_rng(0))["x"]
     assert np.abs(single - double).max() <= 1.001 / 255  # A value may be rounded to the next grey level.
+
+
+@pytest.mark.slow
+def test_labels_reach_an_unlabelled_modality_whose_noise_differs_from_that_of_the_pairs(require_data, tmp_path):
+    require_data("speech-and-images")
+    settings = ["method=pooled", "play.runner=rounds", "play.mode=synchronous", "play.rate=20", "play.measure=0"]
+    run = run_experiment("speech-and-images", settings, out=str(tmp_path / "run"), progress=False)
+    assert run.frame("outcome").set_index("player")["accuracy"]["ear"] > 0.65  # One class for all rows gives 0.1.

@@ -215,3 +215,12 @@ def _digest(value: Any) -> bytes:
         return hashlib.sha256(pickle.dumps(value)).digest()
     except Exception:  # a lambda, for example; only its replacement can be detected
         return str(id(value)).encode()
+
+
+def lost_states(tree: Any) -> Iterator[str]:
+    """Yields why each plug-in in a checkpoint could not save its state."""
+    if isinstance(tree, dict) and _LOST in tree:
+        yield tree[_LOST]
+    elif isinstance(tree, dict | list):
+        for inner in tree.values() if isinstance(tree, dict) else tree:
+            yield from lost_states(inner)

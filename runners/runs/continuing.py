@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable
 
+from ...agents.plugins import lost_states
 from ...games import FleetGame, Game
 from ...games.data.preprocessing.preprocessor import Preprocessor
 from ...games.privacy import PrivacyError
@@ -9,6 +10,7 @@ from ...topology._support.notes import has_kind
 from ..experiments.experiment import inputs_of, releases_folder
 from ..experiments.files.overwriting import check_directory
 from ..experiments.prepare import Prepared
+from ..storage.checkpoints import stores_in
 from .directory import RunDirectoryError
 from .outdated import refusal, stored_rules
 from .provenance import ROWS_HASH, rows_hash
@@ -62,6 +64,15 @@ def require_same_rows(run: Run, game: Game | FleetGame) -> None:
             f"the players would get other private or held-out rows than they had in {run.path}, so nothing was "
             f"changed; restore the data, the experiment.yaml and the versions of that run ({played_with})"
         )
+
+
+def require_whole_state(run: Run) -> None:
+    """Refuses to extend a run whose checkpoint lacks the state of a plug-in, before its results are set aside."""
+    for store in stores_in(run.folder / "checkpoints"):
+        if reason := next(lost_states(list(store.latest() or ())), None):
+            raise RunDirectoryError(
+                f"{run.path} cannot be continued with your function or rule, so nothing was changed: {reason}"
+            )
 
 
 def require_same_texts(run: Run, preprocessors: Iterable[Preprocessor]) -> None:

@@ -48,7 +48,7 @@ from ..storage.directory import write_consent, write_format, write_note
 from ..storage.growing_table import RecordsError, Tables, read_table
 from ..storage.model_files import HeldState, store_model
 from ..storage.paths import RunPath
-from .continuing import require_same_run, require_same_texts
+from .continuing import require_same_run, require_same_texts, require_whole_state
 from .creation import record_input_files
 from .directory import MODELS, PERSONAL_MODELS
 from .driver_scores import keep_held_out_accuracies
@@ -192,6 +192,8 @@ class Session:
             if self.lineage.origin is not None:
                 raise CheckpointError(f"{self.run.path} is a branch without an intact checkpoint; fork its game again")
             self.progress.say("there is no checkpoint to resume from, so the run starts from the beginning")
+        elif changed and self.run.ended:
+            require_whole_state(self.run)
         write_format(folder)
         if ROWS_HASH not in self.run.about:
             write_note(folder, ROWS_HASH, rows_hash(self._game))

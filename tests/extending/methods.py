@@ -80,3 +80,14 @@ def negative_at_five(context):
 
 def not_a_number(context):
     return float("nan")
+
+
+class Unsavable:
+    """A weighting rule whose state no checkpoint can hold."""
+
+    def __init__(self):
+        self.calls = bytearray(1)
+
+    def __call__(self, context):
+        self.calls[0] += 1
+        return 1, {}

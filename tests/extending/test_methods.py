@@ -463,6 +463,22 @@ def test_stored_curve_of_learned_weights_names_its_reference_and_has_no_floor_of
     assert [line.get_label() for line in panel.lines] == ["measured"]
 
 
+def test_a_finished_run_that_lost_the_state_of_its_rule_is_refused_an_extension_unchanged(tmp_path):
+    settings = {"alpha.rule": f"{MODULE}:Unsavable", "play.moves": 2}
+    names.trust(MODULE)
+    with pytest.warns(UserWarning, match="cannot be resumed"):
+        run = run_experiment("ring", settings, out=str(tmp_path / "run"), progress=False)
+
+    def files():
+        return {path: path.read_bytes() for path in run.folder.rglob("*") if path.is_file()}
+
+    before = files()
+    result = CliRunner().invoke(app, ["resume", str(run.folder), "--moves", "4", "--trust", MODULE])
+    assert result.exit_code != 0
+    assert "nothing was changed: its attribute 'calls'" in " ".join(result.output.split())
+    assert files() == before
+
+
 def test_settled_run_with_a_rule_is_not_held_to_the_equilibrium_of_the_graph():
     def alone(context):
         return 1.0, {}

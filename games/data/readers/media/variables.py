@@ -57,7 +57,7 @@ def converted(
     elif raw.medium == "text":
         variable = text_variable(length or _TEXT_BYTES, name)
         array = encode_texts(raw.items, variable.size)
-        note = Note(f"{variable.size} bytes of text", _note_on_cuts(raw.items, length))
+        note = Note(f"texts of up to {variable.size} bytes", _note_on_cuts(raw.items, length))
     else:
         array = read_pictures(raw.items, raw.place, raw.size, raw.binarize, colour=bool(raw.colour))
         variable = image_variable(name, array.shape[1:], raw.binarize)

@@ -86,6 +86,12 @@ class FitsOwnPopulation(Protocol):
 # --- messages ---------------------------------------------------------------------------------------------------------
 
 
+class BatchesClasses(Protocol):
+    """A model whose `at_once` also takes calls of `generate_classes`, and whose rows always have the given classes."""
+
+    _batches_classes: bool
+
+
 class DrawsMessages(Protocol):
     """A generator whose messages are not independent rows of `generate`."""
 

@@ -46,6 +46,8 @@ settings.load_profile("tests")
 CAPABILITIES = Path(__file__).parent / "capabilities.yaml"
 SHARES = 24
 """The number of shares into which the slow tests are divided. CI runs one of them."""
+LONGER = Path(__file__).parent / "longer_tests.txt"
+"""The tests that count as slow because of their measured time; see tools/longer_tests.py. CI runs a third of them."""
 CLUSTER = "tests/runners/engines/cluster/"
 SECOND_TRY = "why it was tried again"
 _FOUND: dict[str, str | None] = {}
@@ -123,10 +125,16 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     that do not share the session of Ray come last, because each would end the session and cause another start.
     """
     _mark_capabilities(items)
+    longer = set(LONGER.read_text("utf-8").splitlines())
+    for item in items:
+        if item.nodeid in longer:
+            item.add_marker(pytest.mark.longer)
+            item.add_marker(pytest.mark.slow)
     if commit := config.getoption("share_of"):
         for item in items:
             is_slow = item.get_closest_marker("slow") and not item.get_closest_marker("exhaustive")
-            if is_slow and share_of(item.nodeid) == share_of(commit):
+            shares = 3 if item.nodeid in longer else SHARES
+            if is_slow and share_of(item.nodeid) % shares == share_of(commit) % shares:
                 item.add_marker(pytest.mark.share)
     marks = ((item.path, item.get_closest_marker("slow")) for item in items)
     longest = {path for path, mark in marks if mark is not None and mark.kwargs.get("first")}

@@ -4,6 +4,7 @@ import atexit
 import ctypes
 import gc
 import platform
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -26,6 +27,9 @@ _OF_A_COMMAND = 5000
 _MALLOC_OPTIONS = {-1: 128 * 2**20, -3: 32 * 2**20}
 """The values of glibc's `M_TRIM_THRESHOLD` and `M_MMAP_THRESHOLD`, in bytes."""
 
+_RELEASE_S = 5.0
+_RELEASED = {"time": time.monotonic()}
+
 
 def keep_freed_memory() -> None:
     """Lets glibc reuse the memory of temporary arrays, instead of requesting it from the system page by page again.
@@ -35,6 +39,16 @@ def keep_freed_memory() -> None:
     if platform.libc_ver()[0] == "glibc":
         for option, size in _MALLOC_OPTIONS.items():
             ctypes.CDLL(None).mallopt(option, size)
+
+
+def release_freed_memory() -> None:
+    """Returns the unused pages of glibc's heap to the system, at most every few seconds.
+
+    The large temporary arrays of a large game leave holes between small lasting objects, so its heap would keep growing.
+    """
+    if time.monotonic() > _RELEASED["time"] + _RELEASE_S and platform.libc_ver()[0] == "glibc":
+        ctypes.CDLL(None).malloc_trim(0)
+        _RELEASED["time"] = time.monotonic()
 
 
 def spare_imported_objects() -> None:

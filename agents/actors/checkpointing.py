@@ -9,7 +9,7 @@ from typing import Any, cast, final
 
 from ...topology._support.phrases import error_text
 from ..exchange.rows.move_log import INCARNATION, log_restoration
-from ..garbage import allocating_in_bulk
+from ..garbage import allocating_in_bulk, release_freed_memory
 from ..metrics.views import privacy_spent
 from ..models.protocol import ModelError
 from ..player import Player
@@ -72,6 +72,8 @@ class Checkpointer:
             self._spacing = max(self._plan.checkpoint_seconds, _LEAST_SPACING * (self._tried - began))
         self.number = number
         self._refused = 0
+        del tree
+        release_freed_memory()
 
     def reset_timer(self) -> None:
         """Restarts the timer for the next periodic checkpoint.

@@ -11,6 +11,7 @@ from typing import Any, cast
 
 import pyarrow as pa
 
+from ...agents.garbage import release_freed_memory
 from ...agents.metrics.finishing import Finishing
 from ...agents.releases import draws_secret_noise_in_play
 from ...agents.saved_rows import sharing_rows
@@ -365,6 +366,7 @@ class Session:
         record = step.record
         position = position_of(self._experiment.play, record.time, record.simulated_time)
         self._show(position, _record_line(record, Clock.of(self.ready.engine)))
+        release_freed_memory()
 
     def _say(self, sentence: str, *, warning: bool = False) -> None:
         self.progress.say(sentence, warning=warning)

@@ -73,6 +73,8 @@ def arrays(folder: Path) -> tuple[Path, Path]:
 def observe(table: Path, seed: int, *, schema: Any, epsilon: float) -> list[float]:
     """Plays a table, and returns the `STATISTICS` of what clinic A publishes."""
     data = {"source": "table", "file": table, "label": "diagnosis", "player": "clinic", "holdout": 0, "schema": schema}
+    if schema is None:  # The budget is too small to choose the classes of so few rows.
+        data["classes"] = ["cold", "flu"]
     content = {
         "name": "epsilon",
         "seed": seed,

@@ -44,7 +44,7 @@ def keep_freed_memory() -> None:
 def release_freed_memory() -> None:
     """Returns the unused pages of glibc's heap to the system, at most every few seconds.
 
-    The large temporary arrays of a large game leave holes between small lasting objects, so its heap would keep growing.
+    The temporary arrays of a large game leave holes between small lasting objects, so its heap would keep growing.
     """
     if time.monotonic() > _RELEASED["time"] + _RELEASE_S and platform.libc_ver()[0] == "glibc":
         ctypes.CDLL(None).malloc_trim(0)

@@ -42,13 +42,13 @@ figures:
   theory-honest:
     - 'converged {sum(trials.outcome() == "converged"):.0}, failures {sum(trials.failure_reported()):.0}, disagreements {sum(trials.disagreement_reported()):.0}'
 timings:
-  python -m benchmarks.timing.many_players: 0.9 1.2 1.1 1.9 64 2.2 659 5.9 0.1
+  python -m benchmarks.timing.many_players: 1.5 1.3 1.2 2.6 58 2.3 432 5.2 0.2
   python -m benchmarks.timing.modules one-core: 1.04
-  python -m benchmarks.timing.peers --flower flower/bin/python: 6 0.5 27 1.6 88 2.3
-  python benchmarks/timing/foundation.py: 0.33 0.25
-  python benchmarks/timing/fleet.py: 160
+  python -m benchmarks.timing.peers --flower flower/bin/python: 4 0.6 22 1.8 64 2.3
+  python benchmarks/timing/foundation.py: 0.22 0.15
+  python benchmarks/timing/fleet.py: 310
   python benchmarks/timing/cluster.py costs: 73 22
-  python benchmarks/timing/features.py --scales 10: 5.4 14.9 35.6 3.0 1.1 14.0 2.0 0.7 0.6 0.3 22.1 30.0 69.8 6.0 3.2 28.6 3.9 0.9 0.8 0.2 60
+  python benchmarks/timing/features.py --scales 10: 9.5 16.1 33.7 2.9 1.1 14.1 1.7 19.4 30.1 55.9 6.6 4.0 25.7 4.1 20.7 94.7 210.6 18.4 5.3 65.4 3.5 60
   python benchmarks/timing/forks.py --moves 40 --whole 1 --models module: 27 31
   python benchmarks/timing/forks.py --moves 240 --whole 1 --models trees: 38 44
   python benchmarks/cluster/sleeping_players.py: 92 82 94 88 65 44

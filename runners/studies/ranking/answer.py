@@ -105,7 +105,12 @@ class StudyAnswer:
             headings |= {TIME_TO_POOLED: f"time to target ({self.approach.unit})", BYTES_TO_POOLED: "bytes to target"}
         heads = [headings.get(name) or self._texts.heading(name) for name in names]
         named = {point["point"]: point for point in self._texts.points}
-        return [heads, *([self._texts.cell(named[point["point"]], name) for name in names] for point in shown)]
+        return [heads, *([self._cell(named[point["point"]], name) for name in names] for point in shown)]
+
+    def _cell(self, point: Mapping[str, Any], name: str) -> str:
+        if name == BYTES_TO_POOLED and point[name] is not None and point[f"{name}_count"] == point["trials"]:
+            return size_text(point[name], point[f"{name}_error"], 1)
+        return self._texts.cell(point, name)
 
     def text(self) -> str:
         """Returns the sentences and the table as plain text."""

@@ -233,6 +233,8 @@ def _stalled(run: Evidence, significance: float) -> Finding | None:
         if counts is None or run.times[-1] <= 0:
             continue
         total, end = counts[-1], float(run.times[-1])
+        if kind == "no moves" and total.min() >= end:  # In real time, some players finish their moves before others.
+            continue
         since = np.full(len(total), end)  # the time at which each player reached its final count
         for time, count in zip(run.times, counts, strict=True):
             since = np.where(count >= total, np.minimum(since, time), since)

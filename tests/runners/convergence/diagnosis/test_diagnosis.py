@@ -321,6 +321,14 @@ def test_the_pauses_of_poisson_clocks_in_short_runs_are_rarely_called_stalls():
     assert sum(alarm is not None for alarm in alarms) <= runs * level + 4 * np.sqrt(runs * level)
 
 
+@pytest.mark.parametrize(("last", "stalled"), [(100, False), (80, True)])
+def test_a_player_that_is_early_to_finish_its_moves_is_not_stalled(last, stalled):
+    times = np.arange(101)
+    moves = np.c_[np.minimum(2 * times, last), times, times]
+    run = SimpleNamespace(times=times, moves=moves, heard=None, game=SimpleNamespace(players=range(3)))
+    assert (_stalled(run, 0.001) is not None) == stalled
+
+
 @pytest.mark.slow
 def test_a_slow_player_is_not_stalled() -> None:
     outcome = played(game_of(weighted("complete", n=6)), moves=400, network=Network(POISSON, speed={4: 0.1}))

@@ -1,9 +1,10 @@
-"""Plays a torch module, texts and functions on messages into the working directory, as a user's script would.
+"""Plays a module, texts, a transformer, functions, a fork and a designed graph into the working directory, as a user's script would.
 
 An archive holds this file beside its runs, which import it as `own_games`.
 """
 
 import numpy as np
+import pandas as pd
 import torch
 from sklearn.datasets import load_digits
 
@@ -51,7 +52,20 @@ def play():
     words = {"sea": ["tide", "gull", "sail", "rope"], "land": ["hill", "barn", "mill", "lane"]}
     texts = {site: [" ".join(rng.choice(own, 6)) for _ in range(60)] for site, own in words.items()}
     ng.run_data(texts, settings=SMALL, out="texts")
+    architecture = {"model_type": "gpt2", "n_embd": 8, "n_layer": 1, "n_head": 1, "n_positions": 160}
+    options = {"model": architecture, "warmup": 60, "steps": 20, "rate": 0.05}
+    transformer = {"model.kind": "causal-lm", "model.options": options}
+    ng.run_data(texts, settings=SMALL | transformer | {"play.samples": 20}, out="transformer")
 
     table = {"x": rng.normal(size=(200, 2)), "site": np.arange(200) % 2}
     functions = {"gossip.send": Shrinking, "gossip.receive": first_half}
     ng.run_data(table, player="site", settings=SMALL | functions, out="functions")
+
+    sites = np.arange(400) % 4
+    frame = pd.DataFrame({"site": np.take(list("abcd"), sites), "u": rng.normal(sites), "v": rng.normal(-sites)})
+    design = ng.design(frame, player="site", max_neighbours=1)
+    designed = design.settings | SMALL
+    ng.run_data(frame, player="site", graph=design.graph, settings=designed, out="designed")
+
+    game = ng.start(frame, player="site", graph="ring", settings=SMALL).advance(moves=1)
+    game.fork(graph="complete", out="fork").finish()

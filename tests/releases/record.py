@@ -2,8 +2,8 @@
 
 It writes `archives/NAME.tar.xz`, which holds `surface.json` (names, arguments, members, commands, keys),
 `pages/` (the code of README and docs/), `examples/`, `extensions/`, `experiments/`, `studies/`, `runs.tar.xz` (what
-runs, studies and audits store), `private.tar.xz` (a run with a privacy budget) and `own.tar.xz` (runs of a module, of
-texts and of functions on messages). The tests of this folder compare later versions with it.
+runs, studies and audits store), `private.tar.xz` (a run with a privacy budget) and `own.tar.xz` (the runs of
+`own_games.py`). The tests of this folder compare later versions with it.
 """
 
 import argparse

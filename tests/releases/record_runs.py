@@ -70,7 +70,7 @@ def record_own(folder, python):
     environment = {**os.environ, "XDG_CACHE_HOME": str(folder / "cache")}
     words = [python, "-B", "-c", "import own_games; own_games.play()"]
     subprocess.run(words, check=True, capture_output=True, cwd=folder, env=environment)
-    shutil.rmtree(folder / "cache" / "nashgossip" / "inputs")  # It has paths of this machine.
+    shutil.rmtree(folder / "cache" / "nashgossip" / "inputs", ignore_errors=True)  # It has paths of this machine.
     remove_pictures(folder)
 
 

@@ -124,22 +124,22 @@ the benchmark: runners/bench/test_recorded.py::test_recorded_results_are_reprodu
 # Packaging and releases
 the wheel: repository/test_packaging.py::test_the_command_is_declared_and_can_be_loaded
 the site: manual/test_site.py::test_links_to_examples_lead_to_the_gallery
-records of the previous format: releases/test_stored.py::test_every_record_is_read_and_nothing_is_written[0.9.0]
+records of the previous format: releases/test_stored.py::test_every_record_is_read_and_nothing_is_written[0.10.0]
 records of the oldest release: releases/test_stored.py::test_every_record_is_read_and_nothing_is_written[0e8a37a]
-checkpoints of the newest release: releases/test_resuming.py::test_a_killed_run_resumes_or_is_refused[0.10.0-killed-virtual]
+checkpoints of the newest release: releases/test_resuming.py::test_a_killed_run_resumes_or_is_refused[0.11.0-killed-virtual]
 checkpoints of the oldest release: releases/test_resuming.py::test_a_killed_run_resumes_or_is_refused[0e8a37a-killed-virtual]
-checkpoints of the previous format: releases/test_resuming.py::test_a_killed_run_resumes_or_is_refused[0.9.0-killed-virtual]
-models of the newest release: releases/test_resuming.py::test_a_killed_run_resumes_or_is_refused[0.10.0-killed-tables]
+checkpoints of the previous format: releases/test_resuming.py::test_a_killed_run_resumes_or_is_refused[0.10.0-killed-virtual]
+models of the newest release: releases/test_resuming.py::test_a_killed_run_resumes_or_is_refused[0.11.0-killed-tables]
 outputs of the oldest release: releases/test_outputs.py::test_stored_folders_give_their_recorded_outputs[0e8a37a/runs]
-outputs of the newest release: releases/test_outputs.py::test_stored_folders_give_their_recorded_outputs[0.10.0/own]
+outputs of the newest release: releases/test_outputs.py::test_stored_folders_give_their_recorded_outputs[0.11.0/own]
 outputs of a module in format 9: releases/test_outputs.py::test_stored_folders_give_their_recorded_outputs[0.9.0/own]
 outputs of an encoder in format 5: releases/test_outputs.py::test_stored_folders_give_their_recorded_outputs[0.5.0/own]
 killed runs of the newest release: releases/test_published.py::test_programs_and_killed_runs[killed-*]
-privacy noise of the newest release: releases/test_resuming.py::test_a_finished_run_plays_on[0.10.0-private]
-a module of the newest release: releases/test_own_games.py::test_a_module_keeps_what_it_has_learned[0.10.0]
-a study of the newest release: releases/test_stored.py::test_a_study_goes_on[0.10.0]
+privacy noise of the newest release: releases/test_resuming.py::test_a_finished_run_plays_on[0.11.0-private]
+a module of the newest release: releases/test_own_games.py::test_a_module_keeps_what_it_has_learned[0.11.0]
+a study of the newest release: releases/test_stored.py::test_a_study_goes_on[0.11.0]
 a study of the oldest release: releases/test_stored.py::test_a_study_goes_on[0e8a37a]
-Ray checkpoints of the newest release: releases/test_stored.py::test_players_on_ray_go_on_from_their_own_checkpoints[0.10.0-killed-ray-rounds]
+Ray checkpoints of the newest release: releases/test_stored.py::test_players_on_ray_go_on_from_their_own_checkpoints[0.11.0-killed-ray-rounds]
 experiments of the last release: releases/test_programs.py::test_built_in_experiments_are_read_and_keep_their_names
 
 # The manual

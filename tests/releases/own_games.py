@@ -1,4 +1,4 @@
-"""Plays a module, texts, a transformer, functions, a fork and a designed graph into the working directory, as a user's script would.
+"""Plays a module, texts, a transformer, functions, a fork and a designed graph into the working directory.
 
 An archive holds this file beside its runs, which import it as `own_games`.
 """

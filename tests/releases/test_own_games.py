@@ -1,4 +1,4 @@
-"""The stored runs of a user's module, texts and functions on messages open, generate and play on."""
+"""The stored runs of a user's module, texts, functions, transformer, fork and design open, generate and play on."""
 
 import sys
 import tarfile
@@ -10,10 +10,10 @@ from nashgossip.runners import read_run
 
 from ..runners.cli.pictures import no_layout as no_layout
 from ..runners.cli.pictures import no_pictures as no_pictures
-from .last_release import LAST
+from .recorded import RECORDED
 from .test_stored import invoke
 
-ARCHIVES = {file.parent.name: file for file in [LAST / "own.tar.xz"]}
+ARCHIVES = {release: RECORDED / release / "own.tar.xz" for release in ("0.10.0", "0.11.0")}
 
 
 @pytest.fixture(params=ARCHIVES)
@@ -53,3 +53,19 @@ def test_texts_keep_their_models(stored):
 def test_a_function_keeps_its_state(stored):
     sent = resumed(stored / "functions")["bytes"].diff()
     assert sent[3] < sent[2] < sent[1]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("stored", ["0.11.0"], indirect=True)
+def test_a_transformer_keeps_the_letters_that_it_has_learned(stored):
+    resumed(stored / "transformer")
+    written = "".join(generate(stored / "transformer", "sea", rows=20).table()["text"])
+    assert sum(letter in "abdeghilmnoprstu " for letter in written) > 0.9 * len(written)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("stored", ["0.11.0"], indirect=True)
+@pytest.mark.parametrize(("name", "edges", "forks"), [("designed", 4, []), ("fork", 12, [1])])
+def test_a_designed_graph_and_a_branch_play_on_their_graphs(stored, name, edges, forks):
+    assert resumed(stored / name)["messages"].diff()[3] == edges
+    assert [fork["time"] for fork in read_run(stored / name).about.get("forks", [])] == forks

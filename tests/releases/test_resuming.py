@@ -126,7 +126,7 @@ def require_refusal(run, *words):
 def test_a_killed_run_resumes_or_is_refused(name, stored, sample, tmp_path):
     run = copy(stored / name, tmp_path)
     has_black_boxes = name in ("killed-tables", "killed-hospitals")
-    if stored.name.startswith(("0.8", "0.9", "0.10") if has_black_boxes else "0."):
+    if stored.name.startswith(("0.8", "0.9", "0.1") if has_black_boxes else "0."):
         _, restored = resume(run)
         require_promises(stored / name, run, restored, sample)
     else:

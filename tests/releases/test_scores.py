@@ -15,7 +15,7 @@ from nashgossip.runners.cli.main import app
 
 from ..runners.cli.pictures import no_layout as no_layout
 from ..runners.cli.pictures import no_pictures as no_pictures
-from .last_release import LAST, SHIFTED_BY_PROTECTION
+from .last_release import LAST
 from .promises import is_worse, replays
 from .record_scores import FILES, command_for, results_of, write_data
 from .recorded import HERE
@@ -65,9 +65,6 @@ def test_a_file_scores_as_well_as_on_the_last_release(file, tmp_path, monkeypatc
     recorded = SCORES[file.stem]
     assert recorded["scores"]
     assert shortfalls(found, recorded) == []
-    if file.stem in SHIFTED_BY_PROTECTION:
-        out = tmp_path / "faithful"
-        found = play(file, out, "--set=model.options.faithful=true")
     if recorded["distance"] is not None:
         assert not is_worse(out, found["distance"], recorded["distance"], distance_of)
 

@@ -7,7 +7,6 @@ import json
 import math
 
 import pytest
-import yaml
 from typer.testing import CliRunner
 
 from nashgossip.runners import run_experiment
@@ -69,14 +68,8 @@ def test_a_file_scores_as_well_as_on_the_last_release(file, tmp_path, monkeypatc
         assert not is_worse(out, found["distance"], recorded["distance"], distance_of)
 
 
-def play(file, out, *options):
-    played = CliRunner().invoke(app, [*command_for(file, out), *options])
-    if "no player trains on the classes" in played.stderr:  # This break is deliberate. A list confirms the split.
-        experiment = yaml.safe_load(file.read_text())
-        experiment = experiment.get("experiment", experiment)
-        owned = experiment["data"]["split"]["options"]["classes_per_player"]
-        assignment = [list(range(k, k + owned)) for k in range(experiment["topology"]["arguments"]["n"])]
-        return play(file, out, *options, f"--set=data.split.options={{assignment: {assignment}}}")
+def play(file, out):
+    played = CliRunner().invoke(app, command_for(file, out))
     assert played.exit_code == 0, played.stderr
     return results_of(json.loads(played.stdout), out)
 

@@ -1,3 +1,3 @@
 name: table
 topology: {generator: ring, arguments: {n: 3}}
-data: {source: table, file: table.csv, label: y, test_share: 0.25, split: {kind: label, options: {classes_per_player: 2}}}
+data: {source: table, file: table.csv, label: y, test_share: 0.25, split: {kind: label, options: {assignment: [[0, 1], [1, 2], [2, 3]]}}}

@@ -7,7 +7,7 @@ that corpus by the scores of a detector of generated text (*Machine-generated te
 collapse*, EMNLP 2025). This example follows the abstract and the code in the authors' repository,
 ``GeorgeDrayson/model_collapse``, and has not been compared with the rest of the paper.
 
-It needs the extra ``language-models``, downloads a model and the sentences of ``sib200``, and takes about two
+It needs the extra ``language-models``, downloads a model and the sentences of ``sib200``, and takes several
 minutes. The site therefore does not run it.
 """
 
@@ -79,15 +79,9 @@ for receive in (pooled, resampled):
     runners.play(games.Game(G, {0: player}, anchored=False), moves=2)
 
 # %%
-# The first model, which has seen only human texts, has a perplexity of 2.969, against 3.044 before fine-tuning. In two
-# generations, it rises to 2.975 and 2.981 on the pool, and only to 2.969 and 2.971 with resampling. Resampling with
-# equal weights, which takes as many gradient steps, gives 2.978 in both generations.
-#
-# This is the direction of the published effect, but the effect is small, comes from one seed, and depends on the
-# settings. The detector classifies only 64 to 71 % of the pool correctly, and raises the share of human texts from a
-# half to about two thirds. We first tried the learning rate 5e-5 with a detector on character n-grams. Resampling then
-# did harm (3.37 after two generations, against 3.17 on the pool), and so did resampling with equal weights (3.27),
-# which suggests that the model overfitted the repeated texts.
+# In two generations, the perplexity rises by less than one per cent, with and without resampling. **This small setting
+# does not show the published effect consistently**: which corpus ends better depends on the random numbers. The
+# detector is weak, and with a higher learning rate, resampling does harm, probably because it repeats texts.
 #
 # The authors' default is much larger: GPT-2 plays ten generations on WikiText-2, and continues 256 tokens by another
 # 256. Their loss covers only the continuation, whereas ours includes the prompt. Their detector is a ModernBERT with

@@ -50,7 +50,7 @@ def wait(condition: Callable[[], bool]) -> None:
 def table(kind: str, directory: str) -> pd.DataFrame:
     """Returns the records of a run or the trials of a study, without columns that depend on the machine."""
     if kind == "run":
-        return read_run(directory).table.to_pandas()[["time", "messages", "bytes", "nash_gap", "error_rms"]]
+        return read_run(directory).frame()[["time", "messages", "bytes", "nash_gap", "error_rms"]]
     return read_study(directory).table.to_pandas()[
         ["trial", "seed", "messages", "nash_gap_max", "equilibrium_error_rms"]
     ]

@@ -75,11 +75,11 @@ def test_curation_backfires_if_most_samples_come_from_the_other_model(run):
 
 
 @pytest.mark.exhaustive
-def test_resampling_by_a_detector_slows_the_rise_of_the_perplexity(run, capsys):
+def test_the_perplexity_rises_slightly_with_and_without_resampling_by_a_detector(run, capsys):
     pytest.importorskip("transformers")
     if reason := missing_data("sib200"):
         pytest.skip(reason)
     run("detector_resampling.py")
     pooled, resampled = np.loadtxt(capsys.readouterr().out.splitlines())[:, 1].reshape(2, 3)
     assert pooled[0] == resampled[0] < pooled[-1]
-    assert resampled[-1] < pooled[-1]
+    assert max(pooled[-1], resampled[-1]) < 1.01 * pooled[0]

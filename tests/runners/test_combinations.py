@@ -62,7 +62,7 @@ FACTORS = {
     "encoding": {"rounding": ["gossip.encoding=compact-16"]},
     "balanced": {"balanced": ["gossip.balanced=true"]},
     "stream": {"stream": ["data.stream={rows: 30}", "model={kind: low-rank-mixture}"]},
-    "privacy": {"privacy": ["privacy={epsilon: 20, secret: false, clip: 8}"], "secret": False},
+    "privacy": {"privacy": ["privacy={epsilon: 20, secret: false, clip: 8}"]},
     "exchange": {
         **{name: [f"play.exchange={name}"] for name in ("fedavg", "d-psgd", "gossip-learning", "push-sum")},
         "parameters": ["play.exchange=parameters", "model.step.size=0.5"],  # With a full step they travel one hop.

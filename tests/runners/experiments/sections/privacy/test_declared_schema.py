@@ -180,9 +180,10 @@ def test_an_unusable_schema_is_refused_with_its_key(settings, message):
 
 
 @pytest.mark.exhaustive
-def test_messages_and_files_stay_within_epsilon_only_with_a_schema():
+def test_messages_and_files_stay_within_epsilon_with_and_without_a_schema():
     assert max(empirical.measured_epsilon(empirical.SCHEMA, 1.0, seeds=80).values()) <= 2.0
-    assert min(empirical.measured_epsilon(None, 1.0, seeds=80).values()) > 2.0
+    assert max(empirical.measured_epsilon(None, 1.0, seeds=80).values()) <= 2.0
+    assert min(empirical.measured_epsilon(empirical.SCHEMA, float("inf"), seeds=80).values()) > 2.0
 
 
 @pytest.mark.exhaustive

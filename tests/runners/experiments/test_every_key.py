@@ -319,6 +319,7 @@ LISTED = {
     "play.checked_players": ("limits the checks of black-box players; test_nash_condition.py tests it",),
     "variants": ("offers groups of settings, which take effect when one is chosen",),
     "chosen": ("records the variants that were chosen",),
+    "data.plain_split": ("applies only to rows with groups or repeats",),
     "topology.isolated": ("applies only to a graph with isolated players",),
     "privacy.recipe": ("is quiet without a budget, so that studies can vary ε; test_epsilon.py tests it",),
     **dict.fromkeys(["privacy.secret", "privacy.selection", "privacy.categories"], ("is quiet without a budget too",)),
@@ -327,6 +328,7 @@ LISTED = {
     "network.compute.mean": ("is the unit of virtual time, which matters only beside other times", "virtual"),
     "network.in_seconds": ("labels simulated time; tests/runners/experiments/files/test_units.py tests it",),
     "network.edges.ordered": ("applies only to an edge whose messages can overtake each other", "virtual"),
+    "network.sites.fill_zeros": ("a round waits only for its slowest message", "ray synchronous"),
     "network.read_at": ("matters only if a message arrives during a move", "virtual"),
     "play.mode": ("players that move together on a perfect network are synchronous anyway", "rounds", "virtual"),
     "play.clock": ("the clock is simulated anyway", "virtual"),
@@ -469,7 +471,7 @@ def observe(settings):
     else:
         seen = [
             (
-                (one.time, one.messages, one.bytes, [view.mean for view in one.players]),
+                (one.time, one.simulated_time, one.messages, one.bytes, [view.mean for view in one.players]),
                 [rows and dict(rows.arrays) for rows in one.samples.values()],
                 repr((one.figures, one.scores, one.regret_estimates, [b.gains for b in one.baselines.values()])),
             )
@@ -539,7 +541,8 @@ def test_no_key_is_ignored_in_silence_in_other_contexts(files):
         for key, (_, *context) in PROBES.items():
             tables = [FAMILY, BOX] if engine == "rounds" or key.startswith(("data.", "model.")) else []
             found[engine, key] = {verdict_of(key, engine, settings) for settings in ([], context, *tables)}
-    assert [place for place, verdicts in found.items() if "silent" in verdicts] == []
+    silent = [place for place, verdicts in found.items() if "silent" in verdicts]
+    assert not silent, str(silent)
     # A probe that is refused everywhere, as after a typing error, would show nothing.
     assert [key for key in PROBES if all(found[engine, key] == {"refused"} for engine in ENGINES)] == []
     best = pd.Series({place: min(verdicts, key=VERDICTS.index) for place, verdicts in found.items()})

@@ -124,7 +124,7 @@ the benchmark: runners/bench/test_recorded.py::test_recorded_results_are_reprodu
 # Packaging and releases
 the wheel: repository/test_packaging.py::test_the_command_is_declared_and_can_be_loaded
 the site: manual/test_site.py::test_links_to_examples_lead_to_the_gallery
-records of the previous format: releases/test_stored.py::test_every_record_is_read_and_nothing_is_written[0.10.0]
+records of format 9: releases/test_stored.py::test_every_record_is_read_and_nothing_is_written[0.9.0]
 records of the oldest release: releases/test_stored.py::test_every_record_is_read_and_nothing_is_written[0e8a37a]
 checkpoints of the newest release: releases/test_resuming.py::test_a_killed_run_resumes_or_is_refused[0.11.0-killed-virtual]
 checkpoints of the oldest release: releases/test_resuming.py::test_a_killed_run_resumes_or_is_refused[0e8a37a-killed-virtual]

@@ -10,7 +10,7 @@ from ...topology._support.notes import has_kind
 from ..experiments.experiment import inputs_of, releases_folder
 from ..experiments.files.overwriting import check_directory
 from ..experiments.prepare import Prepared
-from ..storage.checkpoints import stores_in
+from ..storage.checkpoints import CheckpointError, stores_in
 from .directory import RunDirectoryError
 from .outdated import refusal, stored_rules
 from .provenance import ROWS_HASH, rows_hash
@@ -69,7 +69,11 @@ def require_same_rows(run: Run, game: Game | FleetGame) -> None:
 def require_whole_state(run: Run) -> None:
     """Refuses to extend a run whose checkpoint lacks the state of a plug-in, before its results are set aside."""
     for store in stores_in(run.folder / "checkpoints"):
-        if reason := next(lost_states(list(store.latest() or ())), None):
+        try:
+            reason = next(lost_states([store.load(number) for number in store.numbers()[-1:]]), None)
+        except CheckpointError:  # Restoring reports the damage.
+            continue
+        if reason is not None:
             raise RunDirectoryError(
                 f"{run.path} cannot be continued with your function or rule, so nothing was changed: {reason}"
             )

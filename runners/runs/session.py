@@ -175,6 +175,8 @@ class Session:
         """
         require_same_run(self.run, self.ready)
         require_same_texts(self.run, self.ready.preprocessors)
+        if changed and self.run.ended:
+            require_whole_state(self.run)
         if self._traits.in_process:
             require_devices(self._experiment)
         folder = self.run.folder
@@ -193,8 +195,6 @@ class Session:
             if self.lineage.origin is not None:
                 raise CheckpointError(f"{self.run.path} is a branch without an intact checkpoint; fork its game again")
             self.progress.say("there is no checkpoint to resume from, so the run starts from the beginning")
-        elif changed and self.run.ended:
-            require_whole_state(self.run)
         write_format(folder)
         if ROWS_HASH not in self.run.about:
             write_note(folder, ROWS_HASH, rows_hash(self._game))

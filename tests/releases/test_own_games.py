@@ -34,7 +34,8 @@ def resumed(run):
     assert code == 0, said
     after = read_run(run).frame()
     assert after["time"].tolist() == [0, 1, 2, 3]
-    assert after["error_rms"][:3].tolist() == before["error_rms"].tolist()
+    # The last distance is computed again, in single precision, which other processors round in other ways.
+    assert after["error_rms"][:3].tolist() == pytest.approx(before["error_rms"].tolist(), rel=1e-5)
     return after
 
 

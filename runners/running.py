@@ -29,11 +29,11 @@ from .experiments.sections.data.task import target_notice
 from .experiments.without_budget import has_comparable_scores
 from .runs.creation import new_run
 from .runs.driver_scores import require_pooling
-from .runs.introduction import input_notes, write_assumptions
-from .runs.progress import ProgressDisplay, optional_display
 from .runs.provenance import Request, requests_in
 from .runs.run import Run
 from .runs.session import Session
+from .runs.showing.introduction import input_notes, write_assumptions
+from .runs.showing.progress import ProgressDisplay, optional_display
 from .runs.trackers import require_observers
 from .storage.paths import RunPath, run_path
 

@@ -27,10 +27,10 @@ from ..experiments.prepare import Prepared
 from ..running import play_experiment, prepare_run
 from ..runs.driver_scores import require_pooling
 from ..runs.leaks import measures_leak
-from ..runs.progress import ProgressDisplay
 from ..runs.provenance import Request, requests_in
 from ..runs.run import Run
 from ..runs.session import Session
+from ..runs.showing.progress import ProgressDisplay
 from ..runs.writer import RunWriter
 from ..storage.checkpoints import CheckpointError
 from ..storage.credentials import without_credentials

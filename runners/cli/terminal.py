@@ -59,7 +59,7 @@ class Terminal:
     """Writes messages to standard error, and results to standard output."""
 
     def __init__(self, output: Any, *, as_json: bool) -> None:
-        from ..runs.progress import SafeConsole  # deferred, so that --help is fast
+        from ..runs.showing.progress import SafeConsole  # deferred, so that --help is fast
 
         self.as_json, self._output, self._results = as_json, output, SafeConsole(file=output)
         self.console = SafeConsole(stderr=True)  # messages may quote untrusted text

@@ -34,12 +34,12 @@ from ..experiments.sections.player_names import node_named
 from ..running import Planned, finished, open_run, play_experiment
 from ..runs.continuing import require_same_rules, require_same_run, require_same_texts
 from ..runs.frames import RECORD_FRAMES, record_frame
-from ..runs.progress import Progress, optional_display
 from ..runs.provenance import ASSUMPTIONS, Request, requests_in
 from ..runs.recording.message_log import logged_moves, messages_frame, used_messages
 from ..runs.recording.snapshot import Snapshot, detached
 from ..runs.run import Run
 from ..runs.session import Session
+from ..runs.showing.progress import Progress, optional_display
 from ..runs.trained.stored_models import players_of
 from ..runs.writer import RunWriter
 from ..storage.paths import RunPath

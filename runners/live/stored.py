@@ -14,10 +14,10 @@ from ..engines.cluster.simulated.whole_state import gathered
 from ..engines.local.simulation import world_of
 from ..engines.pause import Timing
 from ..experiments.prepare import Prepared
-from ..runs.progress import Progress
 from ..runs.recording.history import read_history
 from ..runs.recording.snapshot import Lineage, Snapshot
 from ..runs.run import Run
+from ..runs.showing.progress import Progress
 from ..storage.checkpoints import CheckpointError, CheckpointStore, stores_in
 
 

@@ -20,7 +20,7 @@ from ..experiments.experiment import UNNAMED, ExperimentError
 from ..experiments.files.data_objects import Training, given_rows, with_data_objects
 from ..experiments.files.overrides import Override, with_settings
 from ..experiments.files.python_values import Settings, overrides_of
-from ..runs.progress import notes_for_caller
+from ..runs.showing.progress import notes_for_caller
 from ..studies.definition.graph_choices import graph_settings
 from .sites import given_sites, is_by_site
 

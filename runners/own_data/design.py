@@ -9,7 +9,7 @@ from ..experiments.drafting.draft import draft_experiment
 from ..experiments.files.overrides import full_key, setting_key, setting_value, with_settings
 from ..experiments.files.python_values import Settings, overrides_of
 from ..forecasts.designing import Design, Objective, design_experiment, wish_of
-from ..runs.progress import notes_for_caller
+from ..runs.showing.progress import notes_for_caller
 from .arguments import data_and_settings, explaining_options, tell_assumptions
 
 

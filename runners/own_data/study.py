@@ -18,8 +18,8 @@ from ..experiments.files.python_values import Settings, overrides_of
 from ..experiments.prepare import prepare, prepare_for_forecast
 from ..forecasts.forecasting import forecast_study
 from ..forecasts.result import Forecast
-from ..runs.introduction import write_assumptions
-from ..runs.progress import notes_for_caller
+from ..runs.showing.introduction import write_assumptions
+from ..runs.showing.progress import notes_for_caller
 from ..storage.paths import RunPath
 from ..studies.checks.problems import reporting_all_problems
 from ..studies.definition.drafting import StudyDraft, draft_study

@@ -54,12 +54,9 @@ from .creation import record_input_files
 from .directory import MODELS, PERSONAL_MODELS
 from .driver_scores import keep_held_out_accuracies
 from .interruption import interruptible
-from .introduction import introduce
 from .leaks import first_messages, measures_leak
 from .length import position_of
 from .optional_steps import OptionalSteps
-from .play_progress import showing_play
-from .progress import Progress
 from .provenance import ROWS_HASH, Request, requests_in, rows_hash
 from .record_tables.record_schemas import SCHEMAS
 from .record_tables.records import read_measurements, read_trace
@@ -68,6 +65,9 @@ from .recording.recorder import Recorder
 from .recording.snapshot import Lineage, Snapshot, detached
 from .run import Run
 from .samples import MOST_SHOWN
+from .showing.introduction import introduce
+from .showing.play_progress import showing_play
+from .showing.progress import Progress
 from .trackers import Observers, PlayerMetrics, open_observers
 from .trained.personal import keep_personal
 from .trained.stored_models import keep_models

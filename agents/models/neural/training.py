@@ -31,7 +31,7 @@ from .adapting.attributes import Path, Snapshot
 from .adapting.side_effects import require_no_side_channel, require_rows_apart
 from .devices import choose_device
 from .modes import TrainingMode
-from .stacking import Answers, run_in_stacks
+from .stacks.stacking import Answers, run_in_stacks
 from .steps import (
     Losses,
     MemoryLimitError,

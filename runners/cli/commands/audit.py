@@ -34,7 +34,7 @@ def audit(
     from ...audits.audit import audit_run
     from ...audits.page import audit_lines, write_audit
     from ...audits.seriousness import opening_lines
-    from ...runs.progress import ProgressDisplay
+    from ...runs.showing.progress import ProgressDisplay
 
     with terminal(as_json=as_json) as term:
         with term.request():

@@ -33,7 +33,7 @@ def bench(
     """
     from ...bench.outputs import warnings_of
     from ...bench.run import run_benchmark
-    from ...runs.progress import ProgressDisplay
+    from ...runs.showing.progress import ProgressDisplay
     from ..bench import benchmark_parts
 
     with terminal(as_json=as_json) as term:

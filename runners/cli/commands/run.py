@@ -79,8 +79,8 @@ def run(
     from ...experiments.files.loading import load_experiment
     from ...own_data.run import require_outside_data
     from ...running import open_run, plan_run
-    from ...runs.progress import ProgressDisplay
     from ...runs.provenance import Request
+    from ...runs.showing.progress import ProgressDisplay
     from ..own_data import save_draft, with_schema_file
     from ..playing import play_run
 

@@ -102,7 +102,7 @@ def study(
     changing a study, give the same --out to reuse its unchanged trials.
     """
     from ...experiments.derived.notice import showing_notes
-    from ...runs.progress import ProgressDisplay
+    from ...runs.showing.progress import ProgressDisplay
     from ...studies.columns.metrics import StudyMetricError
     from ...studies.definition.drafting import names_study_data
     from ...studies.run import study as play_study

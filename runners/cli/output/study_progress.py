@@ -2,7 +2,7 @@
 
 from typing import Any, final
 
-from ...runs.progress import ProgressDisplay
+from ...runs.showing.progress import ProgressDisplay
 from ...storage.paths import RunPath
 from ...studies.columns.trial_results import FAILED
 

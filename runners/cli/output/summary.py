@@ -11,7 +11,7 @@ from ...answers.content import GAIN_NOTE, Answer, score_columns
 from ...answers.ending import quotes_reason
 from ...answers.in_python import as_text
 from ...evaluation.outcome import Outcome
-from ...runs.progress import harmless
+from ...runs.showing.progress import harmless
 from .cells import bare_table, one_line
 
 

@@ -19,7 +19,7 @@ from ..length import position_of
 from ..optional_steps import OptionalSteps
 from ..record_tables.record_writer import RecordWriter
 from ..samples import SHEETS, STORY, Sheet, draw_sheet, sheet_name, written
-from ..story import AnimationRecorder
+from ..showing.story import AnimationRecorder
 from .history import History, ObservedFile, read_history
 
 _MOST_MEANS = 100_000

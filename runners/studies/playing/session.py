@@ -10,7 +10,7 @@ from ...experiments.conditions import ignored_in
 from ...experiments.derived.notice import log_note
 from ...experiments.files.input_record import record_inputs
 from ...experiments.files.inputs import Input
-from ...runs.progress import in_notebook, optional_display
+from ...runs.showing.progress import in_notebook, optional_display
 from ...storage.paths import RunPath
 from ..checks.study_checks import check_first_trial
 from ..columns.trial_results import FAILED, Result

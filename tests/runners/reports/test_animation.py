@@ -10,7 +10,7 @@ from PIL import Image, PngImagePlugin
 from nashgossip.runners import run_experiment, write_report
 from nashgossip.runners.reports.animation import animate
 from nashgossip.runners.runs.samples import read_story
-from nashgossip.runners.runs.story import _class_grid
+from nashgossip.runners.runs.showing.story import _class_grid
 
 
 @pytest.mark.parametrize(

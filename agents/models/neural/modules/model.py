@@ -25,7 +25,7 @@ from ..adapting.attributes import Snapshot, decoded, encoded, move_tensors
 from ..adapting.copying import copy_network
 from ..devices import choose_device
 from ..modes import ModeSwitch
-from ..stack import tensors_of
+from ..stacks.stack import tensors_of
 from ..steps import LossError, take_steps, use_threads
 from ..tensors import as_array
 from . import contract

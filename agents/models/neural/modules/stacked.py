@@ -18,7 +18,7 @@ from torch import Tensor
 from .....topology._support.values.mappings import by_key
 from ...protocol import note_activity
 from ...seeding import global_states, seeded_for, seeded_globals
-from ..stack import Stack
+from ..stacks.stack import Stack
 from ..steps import use_threads
 from ..tensors import Rows, StackedStreams, as_array
 from . import contract

@@ -3,8 +3,9 @@
 import numpy as np
 import torch
 
-from nashgossip.agents.models.neural import HVAE, DependencyNetwork, stacking
+from nashgossip.agents.models.neural import HVAE, DependencyNetwork
 from nashgossip.agents.models.neural.hvae_networks import Fast
+from nashgossip.agents.models.neural.stacks import stacking
 from nashgossip.agents.models.neural.tensors import draw_classes, stratify_by, torch_stream, uniform
 from nashgossip.games import Space, Variable
 from nashgossip.games.messages.stratified import Stratified

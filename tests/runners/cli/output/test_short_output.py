@@ -16,7 +16,7 @@ from nashgossip.runners.cli.output.summary import short_summary
 from nashgossip.runners.experiments.data_view import data_lines
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.runs.progress import ProgressDisplay
+from nashgossip.runners.runs.showing.progress import ProgressDisplay
 from nashgossip.topology._support.phrases import Detail, briefly
 
 DETAILS = ("found: a table", "size: real values", "moves of all", "figure: ")

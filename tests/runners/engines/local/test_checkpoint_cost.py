@@ -18,9 +18,9 @@ from nashgossip.runners.engines.local.loop import Simulation
 from nashgossip.runners.experiments.files.loading import load_stored
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.playing import Step
-from nashgossip.runners.runs.progress import optional_display
 from nashgossip.runners.runs.recording.recorder import Recorder
 from nashgossip.runners.runs.session import Session
+from nashgossip.runners.runs.showing.progress import optional_display
 from nashgossip.runners.storage.checkpoints import CheckpointStore
 from nashgossip.topology import attach_alpha
 

@@ -3,26 +3,26 @@
 import os
 from collections.abc import Iterable, Iterator
 
-from ...games import FleetGame, Game
-from ...games.checks.privacy_caveats import privacy_caveats
-from ...topology import self_weights
-from ...topology._support.phrases import Detail, first_names
-from ..answers.label_flow import label_flow
-from ..experiments.data_view import data_lines
-from ..experiments.experiment import Experiment, inputs_of
-from ..experiments.prepare import Prepared
-from ..experiments.sections.model.devices import device_notes
-from ..experiments.sections.privacy.notes import class_notes, recipe_notes, schema_note
-from ..experiments.sections.topology.graph import graph_notes, published_weights_notes, topology_graph
-from ..storage.cache_references import is_saved_object
-from ..storage.credentials import short_paths, without_credentials
-from ..storage.directory import write_note
-from ..storage.paths import RunPath
-from .directory import SCHEMA_DRAFT
-from .leaks import leak_notes
+from ....games import FleetGame, Game
+from ....games.checks.privacy_caveats import privacy_caveats
+from ....topology import self_weights
+from ....topology._support.phrases import Detail, first_names
+from ...answers.label_flow import label_flow
+from ...experiments.data_view import data_lines
+from ...experiments.experiment import Experiment, inputs_of
+from ...experiments.prepare import Prepared
+from ...experiments.sections.model.devices import device_notes
+from ...experiments.sections.privacy.notes import class_notes, recipe_notes, schema_note
+from ...experiments.sections.topology.graph import graph_notes, published_weights_notes, topology_graph
+from ...storage.cache_references import is_saved_object
+from ...storage.credentials import short_paths, without_credentials
+from ...storage.directory import write_note
+from ...storage.paths import RunPath
+from ..directory import SCHEMA_DRAFT
+from ..leaks import leak_notes
+from ..provenance import ASSUMPTIONS
+from ..trained.names import message_content, planned_models
 from .progress import Progress, notes_for_caller
-from .provenance import ASSUMPTIONS
-from .trained.names import message_content, planned_models
 
 _MOST_NAMED = 6
 

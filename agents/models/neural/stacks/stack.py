@@ -7,7 +7,7 @@ import torch
 from torch import Tensor, nn
 from torch.func import vmap
 
-from .tensors import Rows, StackedStreams, call_with_weights
+from ..tensors import Rows, StackedStreams, call_with_weights
 
 type Work[Result] = Callable[[Sequence[Rows], StackedStreams], Result]
 """A function that a `Stack` evaluates for each network, given its rows and its random stream."""

@@ -11,8 +11,9 @@ from torch import nn
 
 from nashgossip.agents import ModelError, Source
 from nashgossip.agents.deferred_calls import call_model, run_batched
-from nashgossip.agents.models.neural import HVAE, TorchModel, stacking
+from nashgossip.agents.models.neural import HVAE, TorchModel
 from nashgossip.agents.models.neural.hvae_networks import Fast, _Autoregressive
+from nashgossip.agents.models.neural.stacks import stacking
 from nashgossip.agents.models.neural.steps import LossError
 from nashgossip.agents.models.protocol import Request
 from nashgossip.games import Batch, Space, Variable

@@ -12,10 +12,10 @@ from rich.console import Console
 from rich.table import Column
 from rich.text import Text
 
-from ...topology._support.notes import in_python
-from ...topology._support.phrases import briefly
-from ..experiments.derived.notice import log_note
-from ..storage.credentials import without_credentials
+from ....topology._support.notes import in_python
+from ....topology._support.phrases import briefly
+from ...experiments.derived.notice import log_note
+from ...storage.credentials import without_credentials
 
 _SECONDS = 10.0
 """The seconds between progress lines when no progress bar can be drawn."""

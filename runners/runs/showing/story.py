@@ -7,12 +7,12 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from ...games import Batch, FleetGame, Game
-from ..answers.colours import COLOURS
-from ..engines.observation import Observation
-from ..evaluation.player_outcome import CAN_GENERATE
-from ..scoring.examiner import Examiner
-from .samples import SUMMARY, Sheet, encode_sheet, full_scale_of, image_variable
+from ....games import Batch, FleetGame, Game
+from ...answers.colours import COLOURS
+from ...engines.observation import Observation
+from ...evaluation.player_outcome import CAN_GENERATE
+from ...scoring.examiner import Examiner
+from ..samples import SUMMARY, Sheet, encode_sheet, full_scale_of, image_variable
 
 _MOST_IN_STORY, _MOST_CLASSES = 60, 30
 """The largest numbers of players and of classes that the animation of a run can show legibly."""

@@ -6,7 +6,7 @@ import pytest
 from rich.console import Console
 from rich.table import Table
 
-from nashgossip.runners.runs.progress import ProgressDisplay, SafeConsole
+from nashgossip.runners.runs.showing.progress import ProgressDisplay, SafeConsole
 
 
 def test_a_log_has_a_line_from_time_to_time_with_the_time_left() -> None:

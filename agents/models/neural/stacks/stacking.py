@@ -10,12 +10,12 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
-from ....topology._support.machine_limits import usable_cpus
-from ..protocol import Source
-from ..sampling import minibatches
+from .....topology._support.machine_limits import usable_cpus
+from ...protocol import Source
+from ...sampling import minibatches
+from ..steps import LossError, SourceRows, use_threads
+from ..tensors import Rows, TorchStream, joined, length, to_batch, torch_stream
 from .stack import Stack, tensors_of
-from .steps import LossError, SourceRows, use_threads
-from .tensors import Rows, TorchStream, joined, length, to_batch, torch_stream
 
 _LEAST = 8
 """The smallest number of networks for which stacking is faster than separate calls."""

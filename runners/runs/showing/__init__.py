@@ -1,0 +1,1 @@
+"""What a run shows to its user: its introduction, its progress and its animation."""

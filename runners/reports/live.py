@@ -11,7 +11,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, final
 
 from ..runs.run import Run, RunDirectoryError
-from ..storage.paths import is_local, listing
+from ..storage.paths import is_local, listing, statuses
 from ..storage.stored import Stored, directory_of
 from .layout import Drawing, drawing_of
 from .run_page import MOST_POINTS, page_of
@@ -185,8 +185,7 @@ class _LivePage:
             self._run.refresh()
             folders = (self._run.folder, *(self._run.folder / name for name in ("records", "logs", "sheets")))
             files = [file for folder in folders for file in listing(folder) if file.suffix != ".html"]
-            stats = [(str(file), file.stat()) for file in files if file.is_file()]
-            text = ";".join(f"{name} {stat.st_size} {stat.st_mtime}" for name, stat in stats)
+            text = ";".join(f"{file} {stat.st_size} {stat.st_mtime}" for file, stat in statuses(files).items())
             state, self._polled = hashlib.sha256(text.encode()).hexdigest()[:16], time.monotonic()
             if state != self._state:
                 self._state, self.news = state, time.monotonic()

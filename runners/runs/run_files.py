@@ -20,7 +20,7 @@ from ..experiments.experiment import Experiment, bound_to_run
 from ..experiments.files.loading import as_written, load_experiment
 from ..storage.growing_table import read_table
 from ..storage.journal import read_journal
-from ..storage.paths import RunPath, listing
+from ..storage.paths import RunPath, listing, statuses
 from ..storage.releases import RELEASES
 from .directory import INCOMPLETE, UNFULFILLED, WRITTEN, RunDirectory
 from .provenance import FINDINGS, IGNORED
@@ -251,7 +251,7 @@ class RunFiles(ABC):
         """
         self._clear_cache()
         ended = self.ended  # read first, so that the cached parts are at least as recent
-        size = sum(file.stat().st_size for file in listing(self.records) if file.name.startswith("players"))
+        size = sum(status.st_size for status in statuses(self.records.glob("players*")).values())
         large = self._most is None and size > _LARGEST_LOADED
         for name in self._cached_parts():
             if not (large and name in ("_rows", "times")):

@@ -11,7 +11,7 @@ from upath import UPath
 
 from .atomic import DRAFT
 from .directory import LOCK
-from .paths import reaching
+from .paths import reaching, statuses
 
 _ATTEMPTS = 10
 """The number of attempts to download a folder if it changes during the download."""
@@ -102,6 +102,8 @@ class Mirror:
 
     def _local_versions(self) -> dict[str, tuple[int, int]]:
         """Returns the modification time and the size of each local file, by name."""
-        files = (file for file in self.folder.rglob("*") if file.is_file() and file.suffix != DRAFT)
-        stats = {file.relative_to(self.folder).as_posix(): file.stat() for file in files}
-        return {name: (stat.st_mtime_ns, stat.st_size) for name, stat in stats.items()}
+        found = statuses(path for path in self.folder.rglob("*") if path.suffix != DRAFT)
+        return {
+            file.relative_to(self.folder).as_posix(): (status.st_mtime_ns, status.st_size)
+            for file, status in found.items()
+        }

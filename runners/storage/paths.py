@@ -5,9 +5,10 @@ import os
 import re
 import shutil
 import warnings
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
+from stat import S_ISREG
 from urllib.parse import unquote, urlsplit
 
 from fsspec import get_filesystem_class
@@ -98,6 +99,18 @@ def listing(folder: RunPath) -> list[RunPath]:
         return sorted(folder.iterdir(), key=lambda path: path.name)
     except FileNotFoundError, NotADirectoryError:
         return []
+
+
+def statuses(paths: Iterable[Path]) -> dict[Path, os.stat_result]:
+    """Returns the status of each path that is a file.
+
+    A file that no longer exists is left out, because a run in progress renames and removes files after a listing.
+    """
+    found = {}
+    for path in paths:
+        with suppress(OSError):  # On NFS, the error for a removed file can be a stale handle.
+            found[path] = path.stat()
+    return {path: status for path, status in found.items() if S_ISREG(status.st_mode)}
 
 
 def is_listed(file: RunPath) -> bool:

@@ -16,7 +16,7 @@ import pytest
 from typer.testing import CliRunner
 
 from nashgossip.games import predict
-from nashgossip.runners import Run, build_game, load_experiment, play
+from nashgossip.runners import Run, build_game, load_experiment, play, read_run
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record
@@ -168,6 +168,33 @@ def test_half_written_records_are_served(run: Run) -> None:
             stream.write(b"half way")
         with watched(run) as port:
             assert asked(port)[0] == 200
+
+
+@pytest.fixture
+def vanishing(run: Run, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """A file among the records that is removed at the last moment before its status is read."""
+    run.records.mkdir(exist_ok=True)
+    file, stat = run.records / "players.tmp", Path.stat
+    file.touch()
+
+    def remove_first(path: Path, **options: Any) -> Any:
+        if path == file:
+            path.unlink(missing_ok=True)
+        return stat(path, **options)
+
+    monkeypatch.setattr(Path, "stat", remove_first)
+    return file
+
+
+def test_a_file_that_vanishes_during_a_poll_does_not_stop_the_server(run: Run, vanishing: Path) -> None:
+    with watched(run) as port:
+        assert asked(port)[0] == 200
+    assert not vanishing.exists()
+
+
+def test_a_file_that_vanishes_does_not_prevent_reading_the_run(run: Run, vanishing: Path) -> None:
+    assert not read_run(run.path).ended
+    assert not vanishing.exists()
 
 
 def test_a_run_that_is_not_there_yet_is_waited_for(run: Run, tmp_path: Path) -> None:

@@ -188,7 +188,7 @@ def vanishing(run: Run, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def test_a_file_that_vanishes_during_a_poll_does_not_stop_the_server(run: Run, vanishing: Path) -> None:
     with watched(run) as port:
-        assert asked(port)[0] == 200
+        assert [asked(port)[0] for _ in range(2)] == [200, 200]  # The server polls after each request.
     assert not vanishing.exists()
 
 

@@ -57,7 +57,6 @@ class LowRankMixtureModel:
     The private rows are read once, and replaced by a mixture of their noisy moments; see `protected_mixture`. The noise
     is just strong enough to keep membership inference weak, so it is large only for few rows of many values. This is no
     privacy guarantee. Classes with fewer than five rows are left out, and a player with fewer uses only received rows.
-    Among many rare categories, the noise can take several per cent of the rows from a frequent one.
     The following describes the fit to rows of this mixture and received rows, or with `faithful` to the private rows.
 
     Each call of `learn` refits the model. The rows of a class are clustered by weighted k-means. Each cluster gets a

@@ -7,9 +7,11 @@ from typing import final
 import numpy as np
 
 from .....games import Batch, Variable
+from .....games.families.discrete import onto_simplex
 from .....games.variables.variable import FEWEST_ROWS
 from ...protocol import Array
 from ..columns import CODES, Scale
+from ..copies import ONE_HOT
 from ..tails import Tails
 from .noise import noisy_mean
 
@@ -79,6 +81,9 @@ class Coding:
             is_constant = np.ptp(x, axis=0) == 0
             bounds[:, is_constant] = x[0, is_constant]
             if tails is not None:
+                # The inverse map is exponential, so it needs bounds. A power of two is the value of no particular row.
+                limits = 2 ** np.ceil(np.log2(np.abs(x[:, tails.positions]).max(axis=0)))
+                bounds[:, tails.positions] = bounds[:, tails.positions].clip(-limits, limits)
                 x, bounds = tails.compressed(x), tails.compressed(bounds)
             spread = np.ones(variable.size)
             if not is_constant.all():
@@ -94,6 +99,17 @@ class Coding:
         from scipy.fft import idctn
 
         return self._transformed(idctn, coordinates)
+
+    def nearest_mean(self, noisy: Array) -> Array:
+        """Returns the nearest mean that scaled values within the bounds can have, `[size]`.
+
+        The shares of categories sum to at most 1. Clipping alone would raise the rare ones at the cost of the others.
+        """
+        mean: Array = noisy.clip(*self.bounds)
+        shares = mean * self.scale.spread
+        if self.variable.units == ONE_HOT and shares.sum() > 1:
+            return onto_simplex(shares) / self.scale.spread
+        return mean
 
     def rough_variances(self, residuals: Array) -> Array:
         """Returns the variances of centred coordinates `[n, size]`, each averaged over many similar coordinates."""

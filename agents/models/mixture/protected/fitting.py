@@ -113,9 +113,8 @@ class _Form:
         targets = scalars if len(scalars) <= min(_MOST_TARGETS, len(sizes) - 1) else scalars[:0]
         self.noisy = NoisyMoments(z, residuals, np.concatenate(rough), correlated, targets, rng)
 
-        bounds = np.hstack([coding.bounds for coding in codings])
-        self._centre = self._scaled(self.noisy.restored(self.noisy.site.mean[None]))[0].clip(*bounds)
-        self._bounds = bounds - self._centre
+        self._centre = self._possible_mean(self.noisy.site)
+        self._bounds = np.hstack([coding.bounds for coding in codings]) - self._centre
         centres = zip(codings, self._split(self._centre), strict=True)
         scales = tuple(replace(one.scale, centre=centre * one.scale.spread) for one, centre in centres)
         self.columns = Columns(tuple(coding.variable for coding in codings), scales)
@@ -126,7 +125,7 @@ class _Form:
     def component(self, label: int, rows: float, moments: Moments) -> Component:
         """Returns the component that has these moments, as far as values within the bounds can have them."""
         lowest, highest = self._bounds
-        mean = (self._scaled(self.noisy.restored(moments.mean[None]))[0] - self._centre).clip(lowest, highest)
+        mean = self._possible_mean(moments) - self._centre
         factors = self._scaled(self.noisy.restored(factors_of(moments.covariance)[::-1]))
         residual = moments.rest * self._shared_variances + self.shared.independent
         variances = (factors**2).sum(axis=0) + residual
@@ -143,6 +142,10 @@ class _Form:
         kept = np.minimum(gain * variances, room) / variances
         factors *= np.sqrt(kept)
         return Component.of_censored(label, rows, mean, factors, residual * kept, self._bounds, self.columns)
+
+    def _possible_mean(self, moments: Moments) -> Array:
+        parts = self._split(self._scaled(self.noisy.restored(moments.mean[None]))[0])
+        return np.hstack([one.nearest_mean(part) for one, part in zip(self._codings, parts, strict=True)])
 
     def _scaled(self, z: Array) -> Array:
         return np.hstack([one.scaled_values(part) for one, part in zip(self._codings, self._split(z), strict=True)])

@@ -228,3 +228,12 @@ def test_labels_reach_an_unlabelled_modality_whose_noise_differs_from_that_of_th
     settings = ["method=pooled", "play.runner=rounds", "play.mode=synchronous", "play.rate=20", "play.measure=0"]
     run = run_experiment("speech-and-images", settings, out=str(tmp_path / "run"), progress=False)
     assert run.frame("outcome").set_index("player")["accuracy"]["ear"] > 0.65  # One class for all rows gives 0.1.
+
+
+@pytest.mark.parametrize("n", [60, 400])
+def test_columns_with_nearly_half_zeros_keep_their_magnitude(n):
+    rng = np.random.default_rng(0)
+    x = rng.exponential(size=(n, 8)) * (rng.permuted(np.tile(np.arange(n), (8, 1)), axis=1).T < 0.52 * n)
+    made = generated(x)["x"]
+    assert made.max() < 2 * x.max()
+    assert made.mean() == pytest.approx(x.mean(), rel=0.5)

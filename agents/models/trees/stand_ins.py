@@ -99,7 +99,8 @@ def _counts(sizes: Array, chain: Chain) -> Codes:
 def _balanced(chain: Chain, drawn: Cells, classes: Codes, counts: Codes, shares: Array) -> Codes:
     """Chooses `counts` rows of each class, so that their sampling errors cancel in the overall mean of each column.
 
-    These means reveal little, and their errors would keep all players away from the equilibrium.
+    These means reveal little, and their errors would keep all players away from the equilibrium. Each row is
+    the better one of a pair. The best of more would rarely be a middle row, which would widen a narrow table.
     """
     features = []
     for coding, x, states in zip(chain.codings, drawn.values.T, drawn.states.T, strict=True):
@@ -117,7 +118,7 @@ def _balanced(chain: Chain, drawn: Cells, classes: Codes, counts: Codes, shares:
         if count := min(counts[c], len(rows)):
             candidates = points[rows]
             changes = (candidates - candidates.mean(axis=0)) * shares[c] / count
-            for group in np.array_split(np.arange(len(rows))[: _CANDIDATES * count], count):
+            for group in np.array_split(np.arange(len(rows))[: 2 * count], count):
                 best = group[candidates.take(group, 0).dot(error).argmin()]
                 chosen.append(rows[best])
                 error += changes[best]

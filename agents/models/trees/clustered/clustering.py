@@ -207,6 +207,10 @@ class Clustering:
             of_class = (counts + _CLASS_PRIOR) / (expected / of_class + _CLASS_PRIOR)
         expected = np.asarray(self._by_cluster @ row_shares_or_zeros(p * of_class[self._classes]))
         of_cluster = (self._by_cluster @ seen + _CLUSTER_PRIOR) / (expected + _CLUSTER_PRIOR)
+        sizes = expected.sum(axis=1)
+        for _ in range(4):  # Shrinking alone would make rare categories more frequent overall.
+            found = sizes @ row_shares_or_zeros(expected * of_cluster)
+            of_cluster *= np.divide(expected.sum(axis=0), found, out=np.ones_like(found), where=found > 0)
         return np.asarray((of_class[self._cluster_classes] * of_cluster)[:, codes])
 
     def clusters(self, rng: np.random.Generator) -> Clusters:

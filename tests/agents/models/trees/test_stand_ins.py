@@ -156,3 +156,12 @@ def test_a_class_of_one_row_is_generated_without_the_values_of_that_row():
     means = data.table(model.generate(20_000, rng)).groupby("y", observed=True).mean().loc[table["y"][:30]]
     correlation = np.corrcoef(means.to_numpy().ravel(), table.iloc[:30, :8].to_numpy().ravel())[0, 1]
     assert abs(correlation) < 3 / np.sqrt(30 * 8)
+
+
+def test_a_narrow_table_keeps_its_spread_and_its_share_of_empty_cells():
+    rng = np.random.default_rng(0)
+    real = pd.DataFrame({"x": np.where(rng.random(2000) < 0.4, np.nan, rng.normal(size=2000)), "y": ["a", "b"] * 1000})
+    data = Dataset.of(real, "y", model_gaps=True)
+    x = data.table(fitted(data, **DERIVED)._generate_message(20_000, rng))["x"].astype(float)
+    assert x.isna().mean() == pytest.approx(real.x.isna().mean(), abs=4 * np.sqrt(0.24 / 4000))
+    assert x.var() == pytest.approx(real.x.var(), rel=0.1)

@@ -101,3 +101,14 @@ def test_many_rows_in_many_clusters_get_the_likelihoods_of_single_rows():
     copula = Copula(range(3), rng.normal(size=(9, 3)), roots, [], [], np.zeros((3, 81)))
     z = rng.normal(size=(20, 3))
     np.testing.assert_allclose(copula.log_likelihoods(z), np.vstack([copula.log_likelihoods(row[None]) for row in z]))
+
+
+def test_clusters_keep_the_share_of_a_rare_category():
+    rng = np.random.default_rng(0)
+    real = pd.DataFrame(rng.normal(size=(1000, 3)), columns=list("uvw"))
+    real = real.assign(flag=np.where(np.arange(1000) < 100, "yes", "no"), y=["a", "b"] * 500)
+    data = Dataset.of(real, "y")
+    model = TreeModel(data.batch.space, label="y", clusters=True, faithful=True)
+    model.learn([Source(data.batch, 1.0, own=True)], rng)
+    flags = data.table(model.generate(100_000, rng))["flag"]
+    assert (flags == "yes").mean() == pytest.approx(0.1, abs=4 * np.sqrt(0.09 / 100_000))

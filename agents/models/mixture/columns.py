@@ -19,6 +19,9 @@ CODES = 256
 _INSPECTED = 1_000_000
 """The approximate number of values of a variable from which its scale and levels are estimated."""
 
+_RESOLUTION = 1e-5
+"""The distance from zero, in spreads, below which a generated amount is zero."""
+
 _LARGEST = 1e6
 """The bound on standardised values. It keeps sums of squares within the range of float32."""
 
@@ -98,11 +101,15 @@ class Scale:
     def restored(self, standardised: Matrix) -> Array:
         """Returns the values `[n, size]` of a continuous variable in their own units, rounded like the real ones."""
         values: Array = standardised.astype(np.float64) * self.spread + self.centre
+        # Standardised values have single precision, so a zero would come back as a tiny number.
+        least = np.zeros((1, values.shape[1])) + _RESOLUTION * self.spread
         if self.tails is not None:
             self.tails.expand(values)
+            least[:, self.tails.positions] *= self.tails.width
         if len(self.grid):
             return self.grid.take(_nearest(self.grid, values))
-        values[:, self.non_negative] = values[:, self.non_negative].clip(min=0)
+        amounts = values[:, self.non_negative]
+        values[:, self.non_negative] = np.where(amounts < least[:, self.non_negative], 0.0, amounts)
         values[:, self.whole] = np.rint(values[:, self.whole])
         return values
 

@@ -33,6 +33,9 @@ _BLUR = 1 / 16
 _HEAVY = 12.0
 """A column is heavy-tailed if its fence is this many times as far from its median as its typical value."""
 
+_FLOOR = 0.25
+"""The share of the rows from which on the minimum of a column counts as frequent."""
+
 _SPREAD_EXPOSURE = 0.1
 """The exposure of the spreads of a vector's columns."""
 
@@ -77,6 +80,10 @@ class Coding:
             whole = whole if len(whole) == variable.size else whole[:0]
             non_negative = non_negative if len(non_negative) == variable.size else non_negative[:0]
         else:
+            if len(grid) and ((x < grid[0]) | (x > grid[-1])).sum(axis=0).max() >= FEWEST_ROWS:
+                grid = grid[:0]  # The levels of the other columns would cut off the tail of the widest.
+            are_shares = ((x >= 0) & (x <= 1)).all(axis=0)
+            bounds[:, are_shares] = bounds[:, are_shares].clip(0, 1)
             x, tails = _without_outliers(x)
             is_constant = np.ptp(x, axis=0) == 0
             bounds[:, is_constant] = x[0, is_constant]
@@ -174,8 +181,13 @@ def _without_outliers(x: Array) -> tuple[Array, Tails | None]:
 
     The fence is twice as far from the median as the fifth farthest row. A column in which fewer than five rows differ
     from the median therefore becomes constant. With few rows the fence is wider, so that five must have that value.
+
+    A frequent minimum takes the place of the median. Otherwise a median just above many zeros would make the typical
+    distance tiny, and an ordinary tail would seem heavy.
     """
-    median = np.median(x, axis=0)
+    lowest = x.min(axis=0)
+    has_floor = (x == lowest).sum(axis=0) >= max(_FLOOR * len(x), FEWEST_ROWS)
+    median = np.where(has_floor, lowest, np.median(x, axis=0))
     distances = np.abs(x - median)
     distances.sort(axis=0)
     fence = 2 * distances[-min(FEWEST_ROWS, max(len(x) - FEWEST_ROWS, 0) + 1)]

@@ -236,4 +236,29 @@ def test_columns_with_nearly_half_zeros_keep_their_magnitude(n):
     x = rng.exponential(size=(n, 8)) * (rng.permuted(np.tile(np.arange(n), (8, 1)), axis=1).T < 0.52 * n)
     made = generated(x)["x"]
     assert made.max() < 2 * x.max()
-    assert made.mean() == pytest.approx(x.mean(), rel=0.5)
+    assert made.mean() == pytest.approx(x.mean(), rel=0.15)
+
+
+def test_a_heavy_tail_stays_within_a_small_multiple_of_the_largest_value():
+    rng = np.random.default_rng(0)
+    x = rng.lognormal(size=(400, 8)) * np.where(rng.random((400, 8)) < 0.6, 0.01, 1.0)
+    assert generated(x)["x"].max() < 2 * x.max()
+
+
+@pytest.mark.parametrize("faithful", [False, True])
+def test_zeros_are_generated_exactly(faithful):
+    x = np.random.default_rng(0).normal(size=(1000, 8)).clip(min=0)
+    made = generated(x, faithful=faithful)["x"]
+    assert made[made > 0].min() > 1e-6
+    assert (made == 0).mean() == pytest.approx(0.5, abs=0.1)
+
+
+def test_small_counts_do_not_cut_off_the_column_of_large_ones():
+    rng = np.random.default_rng(0)
+    x = np.c_[rng.poisson(2, (500, 11)), rng.negative_binomial(3, 0.115, 500)].astype(float)
+    assert generated(x)["x"][:, -1].std() == pytest.approx(x[:, -1].std(), rel=0.2)
+
+
+def test_shares_stay_near_the_unit_interval():
+    made = generated(np.random.default_rng(0).beta(0.3, 0.3, (800, 6)))["x"]
+    assert 0 <= made.min() < made.max() < 1.02

@@ -35,7 +35,7 @@ demo: $(VENV)/.package ## ten Ray actors with two kinds of models gossip asynchr
 test: $(VENV)/.dev ## the quick tests, which cover every module
 	@$(BIN)/pytest -n $(TEST_JOBS) --dist loadfile -m "not slow" $(TEST_ARGS)
 
-test-capabilities: $(VENV)/.dev $(VENV)/.encoder ## one slow test of each capability, and a share of the others; .ci/run adds them
+test-capabilities: $(VENV)/.dev $(VENV)/.encoder ## the slow tests of .ci/run: those of most capabilities, and a share of the others
 	@$(BIN)/pytest -n $(TEST_JOBS) --dist loadfile -m "capability or share" --share-of=$(COMMIT) $(TEST_ARGS)
 
 test-slow: $(VENV)/.dev $(VENV)/.encoder ## all slow tests

@@ -56,7 +56,8 @@ toc_object_entries_show_parents = "hide"
 sphinx_gallery_conf = {
     "examples_dirs": ["../examples"],
     "gallery_dirs": ["gallery"],
-    "filename_pattern": r"(?<!detector_resampling)\.py$",  # That one needs downloads, and takes minutes.
+    # These three train networks for minutes, so only tests/repository/test_examples.py runs them.
+    "filename_pattern": r"(?<!detector_resampling)(?<!corrected_samples)(?<!random_curation)\.py$",
     "within_subsection_order": "example_pages.ORDER",
     "abort_on_example_error": True,
     "show_memory": False,

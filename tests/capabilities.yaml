@@ -2,32 +2,22 @@
 # Each entry is a test function, of which the first slow case runs, or one case with its parameters in brackets.
 
 # Engines and Ray
-the core without its features: repository/test_core_alone.py::test_a_gaussian_game_converges_without_the_features
 rounds on Ray equal the plain loop: agents/actors/test_actor_rounds.py::test_rounds_are_those_of_the_plain_loop_bit_for_bit
 an actor restarts from its checkpoint: agents/actors/test_actor_failures.py::test_an_actor_that_died_goes_on_from_its_checkpoint_with_higher_numbers
 lost and duplicate messages between actors: agents/actors/test_round_loop.py::test_late_lost_and_duplicate_packets_do_not_change_the_states
 a session of Ray of its own: runners/engines/cluster/test_cluster.py::test_synchronous_play_in_a_session_of_its_own_has_the_states_of_rounds
 asynchronous play in real time: runners/engines/cluster/test_cluster_audit.py::test_gossip_in_real_time_is_audited_by_the_batches_that_arrived
 simulated time on Ray: runners/engines/cluster/simulated/test_equal_to_virtual.py::test_random_settings_give_the_observations_of_virtual
-the distance of black-box models: runners/convergence/mmd/test_default_models.py::test_simulated_time_on_ray_has_the_curve_of_virtual_also_after_a_resume
 predictions for the own population: runners/runs/trained/test_populations.py::test_the_default_predictor_keeps_the_level_of_each_site
 failures in simulated time: runners/engines/cluster/simulated/test_simulated_failures.py::test_a_restarted_process_changes_no_observation
 recovery from killed actors: runners/engines/cluster/test_cluster_recovery.py::test_rounds_in_which_actors_are_killed_leave_what_undisturbed_ones_do
-players that join and leave on Ray: runners/engines/cluster/test_cluster_elastic.py::test_processes_come_and_go_with_their_players_and_who_comes_back_goes_on
-placement on nodes: runners/engines/cluster/test_cluster_placement.py::test_actors_live_where_the_deployment_says_and_rounds_are_the_same_everywhere
-autoscaling: runners/engines/cluster/test_autoscaling.py::test_a_cluster_without_workers_grows_plays_and_shrinks
-several hosts: runners/engines/cluster/test_three_hosts.py::test_a_host_that_loses_its_power_takes_nothing_with_it
 loopback only: runners/engines/cluster/test_cluster_loopback.py::test_a_session_on_loopback_listens_nowhere_else
 no telemetry: runners/engines/cluster/test_telemetry.py::test_head_node_sends_no_request_and_leaves_the_home_folder_empty
 GPU settings: runners/engines/cluster/test_gpu_runs.py::test_driver_without_a_gpu_plays_a_cuda_run
-Slurm: runners/slurm/test_job.py::test_job_on_two_nodes_survives_time_limit_preemption_and_scancel
-a forecast of rows on other nodes: runners/own_data/test_forecast.py::test_rows_that_stay_with_their_players_give_a_forecast_unless_they_have_a_budget
-the choice of an engine: runners/cli/test_chosen_engine.py::test_results_do_not_depend_on_the_chosen_engine
 discrete-event simulation: runners/engines/local/test_virtual.py::test_a_run_resumes_exactly_at_every_observation
 barriers and deadlines: runners/engines/local/test_waiting.py::test_a_run_that_waits_resumes_exactly
 recurring graphs: runners/engines/local/test_recurring_graphs.py::test_a_run_converges_to_the_long_run_mean_but_not_to_that_of_other_graphs
 arrays of players: runners/engines/fleet/test_fleet.py::test_the_floor_is_the_predicted_one
-pauses and forks on Ray: runners/live/test_on_ray.py::test_pauses_forks_and_continued_runs_on_ray
 a user's engine: runners/engines/test_engine_objects.py::test_a_users_engine_gets_only_its_options_and_the_documented_arguments
 
 # Theory
@@ -60,7 +50,6 @@ a new default generator: runners/experiments/derived/test_descriptions.py::test_
 default model of arrays: runners/experiments/derived/test_quality.py::test_defaults_are_as_accurate_as_a_linear_model_on_the_pooled_rows
 declared rules: agents/models/trees/test_tree_rules.py::test_generated_and_completed_rows_keep_the_rules
 estimators as generators: agents/models/test_estimator.py::test_black_boxes_reach_the_predicted_equilibrium
-a plain module with a killed actor: runners/engines/cluster/simulated/test_killed_module.py::test_a_gan_with_a_killed_actor_equals_virtual
 a plain module with a budget: runners/experiments/sections/model/test_plain_modules.py::test_with_a_budget_a_module_sees_no_private_image[4.0]
 hierarchical VAE: agents/models/neural/test_hvae.py::test_it_keeps_the_protocol
 flows: agents/models/neural/test_flow.py::test_flows_keep_to_the_protocol
@@ -89,9 +78,7 @@ private predictors: agents/models/ensemble/test_stacking.py::test_checkpoint_res
 no unprotected step from file to message: runners/experiments/sections/privacy/fixed_noise/test_without_ranges.py::test_a_replaced_row_changes_no_message_without_declared_bounds
 DP-SGD: runners/experiments/sections/privacy/test_network_privacy.py::test_a_run_spends_its_budget_and_no_more
 secret noise: runners/runs/test_secret_releases.py::test_later_commands_draw_no_release
-membership inference: runners/audits/test_audit.py::test_the_command_tells_a_verdict_and_writes_a_page
 the leak of a run: runners/audits/test_quick_leak.py::test_run_reports_its_leak_and_can_be_audited
-attacks on groups of rows: runners/audits/test_false_alarms.py::test_every_attack_keeps_its_rate_of_false_alarms[groups-25]
 verdicts on short honest runs: runners/convergence/diagnosis/test_honest_games.py::test_five_moves_of_the_demo_accuse_nobody
 rows to predict: runners/runs/trained/test_new_rows.py::test_a_table_gives_the_same_rows_for_tests_and_predictions[schema-regular]
 dependence in generated tables: agents/models/trees/test_tree_fidelity.py::test_no_pair_of_columns_is_clearly_weaker_than_with_plain_trees[houses]
@@ -110,15 +97,11 @@ invalid experiment files: fuzz/test_surfaces.py::test_an_input_is_accepted_or_re
 
 # Studies
 parallel trials: runners/studies/playing/test_study.py::test_trials_are_played_side_by_side_in_workers_and_those_that_raise_stop_no_other
-resuming a study: runners/studies/playing/test_study.py::test_a_study_killed_in_the_middle_ends_with_the_same_table
-a study that loses a node: runners/studies/playing/test_retries.py::test_trials_of_a_lost_node_are_retried_on_a_new_one[tasks]
 a study of own data: runners/cli/test_study_path.py::test_the_written_file_resumes_the_study
 reuse of trials: runners/studies/reuse/test_reuse.py::test_only_changed_trials_are_played_and_the_result_is_that_of_a_new_study
-tuning: runners/studies/tuning/test_equal_terms.py::test_settings_are_chosen_on_validation_rows_and_scored_on_test_rows
 byte budgets: runners/studies/planning/test_within_budgets.py::test_all_classes_arrive_within_the_budget
 tests of differences: runners/studies/ranking/test_differences.py::test_the_command_compares_with_a_reference
 comparing runs: runners/studies/test_compare.py::test_results_are_saved_for_a_paper
-published claims: runners/studies/test_claims.py::test_the_small_claims_hold
 the benchmark: runners/bench/test_recorded.py::test_recorded_results_are_reproduced
 
 # Packaging and releases

@@ -44,6 +44,7 @@ settings.register_profile("tests", derandomize=True, deadline=None, max_examples
 settings.load_profile("tests")
 
 CAPABILITIES = Path(__file__).parent / "capabilities.yaml"
+LONG_CAPABILITIES = Path(__file__).parent / "long_capabilities.yaml"
 SHARES = 24
 """The number of shares into which the slow tests are divided. CI runs one of them."""
 LONGER = Path(__file__).parent / "longer_tests.txt"
@@ -119,12 +120,12 @@ def _is_beyond(case: pytest.Item, number: int, marker: str) -> bool:
 
 @pytest.hookimpl(tryfirst=True)  # The option -m must see the markers.
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Marks the tests of capabilities.yaml and those of the chosen share, and orders the files.
+    """Marks the tests of capabilities and those of the chosen share, and orders the files.
 
     Files marked `slow(first=True)` come first, so that no process works on them alone at the end. Files of the cluster
     that do not share the session of Ray come last, because each would end the session and cause another start.
     """
-    _mark_capabilities(items)
+    _mark_capabilities(items, capability_tests(config.getoption("share_of")))
     longer = set(LONGER.read_text("utf-8").splitlines())
     for item in items:
         if item.nodeid in longer:
@@ -141,9 +142,15 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     items.sort(key=lambda item: (item.path not in longest, item.nodeid.startswith(CLUSTER) and not _shares_ray(item)))
 
 
-def _mark_capabilities(items: list[pytest.Item]) -> None:
+def capability_tests(commit: str | None) -> list[str]:
+    """Returns the tests of all capabilities. With a commit, only a third of the long ones are included."""
+    short, long = (list(yaml.safe_load(file.read_text("utf-8")).values()) for file in (CAPABILITIES, LONG_CAPABILITIES))
+    return short + (long[share_of(commit) % 3 :: 3] if commit else long)
+
+
+def _mark_capabilities(items: list[pytest.Item], tests: list[str]) -> None:
     """Marks the first slow case of each listed test. An entry that matches none is an error for `-m capability`."""
-    wanted = {f"tests/{test}" for test in yaml.safe_load(CAPABILITIES.read_text("utf-8")).values()}
+    wanted = {f"tests/{test}" for test in tests}
     for item in items:
         if item.get_closest_marker("slow") and (matched := wanted & {item.nodeid, item.nodeid.partition("[")[0]}):
             item.add_marker(pytest.mark.capability)
@@ -151,7 +158,7 @@ def _mark_capabilities(items: list[pytest.Item]) -> None:
     files = {item.nodeid.partition("::")[0] for item in items}
     absent = sorted(test for test in wanted if test.partition("::")[0] in files)
     if absent and "capability" in items[0].config.getoption("markexpr"):
-        raise pytest.UsageError(f"{CAPABILITIES.name} lists tests that are absent or not slow: {absent}")
+        raise pytest.UsageError(f"these tests of capabilities are absent or not slow: {absent}")
 
 
 def _shares_ray(item: pytest.Item) -> bool:

@@ -3,22 +3,24 @@
 import hashlib
 from pathlib import Path
 
-import yaml
-
-from ..conftest import SHARES, share_of
+from ..conftest import SHARES, capability_tests, share_of
 
 TESTS = Path(__file__).parents[1]
 
 
 def test_each_capability_names_an_existing_test():
-    entries = yaml.safe_load((TESTS / "capabilities.yaml").read_text("utf-8"))
     absent = []
-    for capability, test in entries.items():
+    for test in capability_tests(None):
         file, _, function = test.partition("[")[0].partition("::")
         if f"def {function}(" not in (TESTS / file).read_text("utf-8"):
-            absent.append(capability)
-    assert entries
+            absent.append(test)
     assert absent == []
+
+
+def test_commits_take_turns_at_the_long_capabilities():
+    chosen = {frozenset(capability_tests(str(number))) for number in range(30)}
+    assert len(chosen) == 3
+    assert frozenset.union(*chosen) == set(capability_tests(None))
 
 
 def test_the_shares_of_commits_divide_the_slow_tests():

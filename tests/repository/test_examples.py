@@ -1,4 +1,4 @@
-"""Examples give the results that they describe. Building the site runs all of them."""
+"""Examples give the results that they describe. Building the site runs those that train no network for minutes."""
 
 import runpy
 from pathlib import Path
@@ -27,7 +27,7 @@ def run(tmp_path, monkeypatch):
     return run
 
 
-def test_each_example_has_a_place_on_the_site_which_runs_it():
+def test_each_example_has_a_place_on_the_site():
     order = (EXAMPLES.parent / "docs" / "_extensions" / "example_pages.py").read_text("utf-8")
     assert [path.name for path in EXAMPLES.glob("*.py") if f'"{path.name}"' not in order] == []
 

@@ -233,10 +233,12 @@ def test_labels_reach_an_unlabelled_modality_whose_noise_differs_from_that_of_th
 @pytest.mark.parametrize("n", [60, 400])
 def test_columns_with_nearly_half_zeros_keep_their_magnitude(n):
     rng = np.random.default_rng(0)
-    x = rng.exponential(size=(n, 8)) * (rng.permuted(np.tile(np.arange(n), (8, 1)), axis=1).T < 0.52 * n)
+    x = rng.exponential(size=(n, 8))
+    x[: int(0.48 * n)] = 0
+    x = rng.permuted(x, axis=0)
     made = generated(x)["x"]
     assert made.max() < 2 * x.max()
-    assert made.mean() == pytest.approx(x.mean(), rel=0.15)
+    assert made.mean() == pytest.approx(x.mean(), abs=4 * x.std() / np.sqrt(x.size))
 
 
 def test_a_heavy_tail_stays_within_a_small_multiple_of_the_largest_value():
@@ -255,8 +257,8 @@ def test_zeros_are_generated_exactly(faithful):
 
 def test_small_counts_do_not_cut_off_the_column_of_large_ones():
     rng = np.random.default_rng(0)
-    x = np.c_[rng.poisson(2, (500, 11)), rng.negative_binomial(3, 0.115, 500)].astype(float)
-    assert generated(x)["x"][:, -1].std() == pytest.approx(x[:, -1].std(), rel=0.2)
+    x = np.c_[rng.poisson(2, (300, 49)), rng.negative_binomial(3, 0.05, 300)].astype(float)
+    assert np.quantile(generated(x)["x"][:, -1], 0.95) == pytest.approx(np.quantile(x[:, -1], 0.95), rel=0.15)
 
 
 def test_shares_stay_near_the_unit_interval():

@@ -109,7 +109,9 @@ def fit_chain(
         links.append(calibrated(Link(j, tree, logistic, masks, factors), data))
     if clustering is None:
         return Chain(codings, links, orders)
-    links = [replace(link, cluster_factors=clustering.factors(link)) for link in links]
+    # Protected rows are fitted twice, so errors add up. Stored faithful runs repeat their fit, which must not change.
+    is_protected = smooth or synthetic
+    links = [replace(link, cluster_factors=clustering.factors(link, keeps_shares=is_protected)) for link in links]
     return Chain(codings, links, orders, clustering.clusters(rng))
 
 

@@ -186,8 +186,11 @@ class Clustering:
             return bool((self._data.codes[:, column] < self._data.codings[column].values).all())
         return column == self._label
 
-    def factors(self, link: Link) -> Array | None:
-        """Returns the `cluster_factors` of a link: the shrunk ratios of observed to expected counts, `[K, codes]`."""
+    def factors(self, link: Link, *, keeps_shares: bool) -> Array | None:
+        """Returns the `cluster_factors` of a link: the shrunk ratios of observed to expected counts, `[K, codes]`.
+
+        Shrinking makes a rare category more frequent. With `keeps_shares`, this is corrected.
+        """
         data, j = self._data, link.column
         codes = np.arange(len(data.codings[j]))
         if j == self._label:
@@ -208,7 +211,7 @@ class Clustering:
         expected = np.asarray(self._by_cluster @ row_shares_or_zeros(p * of_class[self._classes]))
         of_cluster = (self._by_cluster @ seen + _CLUSTER_PRIOR) / (expected + _CLUSTER_PRIOR)
         sizes = expected.sum(axis=1)
-        for _ in range(4):  # Shrinking alone would make rare categories more frequent overall.
+        for _ in range(4 if keeps_shares else 0):
             found = sizes @ row_shares_or_zeros(expected * of_cluster)
             of_cluster *= np.divide(expected.sum(axis=0), found, out=np.ones_like(found), where=found > 0)
         return np.asarray((of_class[self._cluster_classes] * of_cluster)[:, codes])

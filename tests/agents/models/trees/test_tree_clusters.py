@@ -105,10 +105,10 @@ def test_many_rows_in_many_clusters_get_the_likelihoods_of_single_rows():
 
 def test_clusters_keep_the_share_of_a_rare_category():
     rng = np.random.default_rng(0)
-    real = pd.DataFrame(rng.normal(size=(1000, 3)), columns=list("uvw"))
-    real = real.assign(flag=np.where(np.arange(1000) < 100, "yes", "no"), y=["a", "b"] * 500)
+    real = pd.DataFrame(rng.normal(size=(4000, 3)), columns=list("uvw"))
+    real = real.assign(flag=np.where(np.arange(4000) < 400, "yes", "no"), y=["a", "b"] * 2000)
     data = Dataset.of(real, "y")
-    model = TreeModel(data.batch.space, label="y", clusters=True, faithful=True)
+    model = TreeModel(data.batch.space, label="y", clusters=True)
     model.learn([Source(data.batch, 1.0, own=True)], rng)
     flags = data.table(model.generate(100_000, rng))["flag"]
-    assert (flags == "yes").mean() == pytest.approx(0.1, abs=4 * np.sqrt(0.09 / 100_000))
+    assert (flags == "yes").mean() == pytest.approx(0.1, abs=2 * np.sqrt(0.09 / 4000))  # 4,000 stand-ins

@@ -184,7 +184,7 @@ class _LivePage:
         if time.monotonic() - self._polled > (_EVERY if is_local(self._run.path) else _EVERY_REMOTE):
             self._run.refresh()
             folders = (self._run.folder, *(self._run.folder / name for name in ("records", "logs", "sheets")))
-            files = [file for folder in folders for file in listing(folder) if file.suffix != ".html"]
+            files = [file for folder in folders for file in sorted(folder.glob("*")) if file.suffix != ".html"]
             text = ";".join(f"{file} {stat.st_size} {stat.st_mtime}" for file, stat in statuses(files).items())
             state, self._polled = hashlib.sha256(text.encode()).hexdigest()[:16], time.monotonic()
             if state != self._state:

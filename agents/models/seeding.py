@@ -1,5 +1,6 @@
 """Seeds the global random generators of Python, NumPy and torch while a user's code runs."""
 
+import pickle
 import random
 import sys
 import threading
@@ -142,7 +143,7 @@ def is_built_in(code: object) -> bool:
 
 def global_states() -> tuple[Any, ...]:
     """Returns a value that changes whenever a global generator of the CPU is used."""
-    states: list[Any] = [repr(np.random.get_state()), random.getstate()]  # noqa: NPY002 - watched, not used
+    states: list[Any] = [pickle.dumps(np.random.get_state(legacy=False)), random.getstate()]  # noqa: NPY002
     if (torch := sys.modules.get("torch")) is not None:
         states.append(torch.random.get_rng_state().numpy().tobytes())
     return tuple(states)

@@ -62,6 +62,9 @@ class ModeSwitch:
     single layer whose parent is in training mode. Other parts are trained in training mode, because loaders of
     pretrained weights return whole networks in evaluation mode.
 
+    Attributes:
+        fixed_names: the names of the parts that stay in evaluation mode.
+
     Raises:
         ValueError: the method `train` does not set the mode.
     """
@@ -69,6 +72,7 @@ class ModeSwitch:
     def __init__(self, network: nn.Module) -> None:
         self.network = network
         self._fixed = list(_fixed_parts(network))
+        self.fixed_names = [name for name, part in network.named_modules() if part in self._fixed]
         refusal = ValueError(
             f"{type(network).__name__}.train(False) does not switch to evaluation mode; if the method train of a "
             "module is a training loop, give it another name"

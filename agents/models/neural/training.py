@@ -31,6 +31,7 @@ from .adapting.attributes import Path, Snapshot
 from .adapting.side_effects import require_no_side_channel, require_rows_apart
 from .devices import choose_device
 from .modes import TrainingMode
+from .stacks.layout import UnstackableError, layout_of
 from .stacks.stacking import Answers, run_in_stacks
 from .steps import (
     Losses,
@@ -352,8 +353,11 @@ class TorchModel[Net: nn.Module](ABC):
         has_usual_steps = self._epochs is None and self._first is None
         if not (self._mode.stackable and has_usual_steps and type(self).generate is TorchModel.generate):
             return None
-        trainable = tuple((p.shape, p.requires_grad) for p in self.network.parameters())
-        return type(self), tuple(self._plain_settings().items()), repr(self.network), trainable, self._trainer.pace
+        try:
+            layout = layout_of(self.network)
+        except UnstackableError:
+            return None
+        return type(self), tuple(self._plain_settings().items()), layout.key, self._trainer.pace
 
     def _plain_settings(self) -> dict[str, Any]:
         attributes = without(vars(self), *_INTERNAL)

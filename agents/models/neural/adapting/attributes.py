@@ -2,7 +2,7 @@
 
 import copy
 from collections import deque
-from collections.abc import Callable, Container, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from types import FunctionType
@@ -80,14 +80,6 @@ class Snapshot:
                 self._records[path] = slot.value, _copied(slot.value)
                 self._adopted.add(path)
         return bool(created)
-
-    def outline(self, weights: Iterable[Tensor]) -> tuple[object, ...]:
-        """Returns a key for the types and the recorded contents of all values. Of the `weights`, only shapes count."""
-        shapes: dict[int, Hashable] = {id(one): (one.shape, one.dtype, one.requires_grad) for one in weights}
-        return tuple(
-            (path, type(value), shapes.get(id(value)) or (repr(_key(content)) if _is_value(value) else None))
-            for path, (value, content) in self._records.items()
-        )
 
     def changes(self) -> set[Path]:
         """Returns the paths of the values and objects that are new or have changed since the snapshot."""

@@ -1,6 +1,5 @@
 """The adapter that lets a plain torch module play."""
 
-import copy
 import math
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
@@ -25,7 +24,8 @@ from ..adapting.attributes import Snapshot, decoded, encoded, move_tensors
 from ..adapting.copying import copy_network
 from ..devices import choose_device
 from ..modes import ModeSwitch
-from ..stacks.stack import tensors_of
+from ..stacks.layout import Layout, UnstackableError, layout_of
+from ..stacks.status import StackStatus
 from ..steps import LossError, take_steps, use_threads
 from ..tensors import as_array
 from . import contract
@@ -33,7 +33,7 @@ from .adam import Adam
 from .loss_history import LossHistory
 from .rows import RowArray, TokenArray
 from .schedule import Schedule
-from .stacked import Sampling, Training, run_stacked
+from .stacked import FEWEST, Sampling, Training, run_stacked
 
 _CHUNK = 500
 """The largest number of rows that one call of `sample` is asked for."""
@@ -164,7 +164,6 @@ class ModuleModel:
 
         self._module, self._options, self._seed = module, dict(options or {}), seed
         self._trains_itself = contract.training_method(module_class) == "train_step"
-        self._can_stack: dict[str, bool] = {}  # By method, once it has been tried.
         self._start()
         if tries:
             self._try_module()
@@ -192,7 +191,9 @@ class ModuleModel:
     @property
     def kind(self) -> Hashable:
         """The key by which the calls of small modules with a `loss` are batched, or None; see `at_once`."""
-        return self._kind
+        if self._stacking.obstacle is not None:
+            return None
+        return self._schedule.batch, self._rows.shape, self._is_conditional, self._threads
 
     def at_once(
         self, method: str, models: Sequence[ModuleModel], requests: Sequence[tuple[Any, ...]]
@@ -251,6 +252,7 @@ class ModuleModel:
         self._rows.load(state["rows"])
         self._shares = None if state["shares"] is None else np.array(state["shares"])
         self._history.load(state["losses"])
+        self._stacking.forget_layout()
 
     def _recorded_loss_curve(self) -> list[tuple[int, float]]:
         return self._history.points()
@@ -289,6 +291,7 @@ class ModuleModel:
             rows = minibatches[k]
             return self._step(x.index_select(0, rows), y.index_select(0, rows), k, steps)
 
+        self._stacking.forget_layout()
         with self._running(seed), self._training():
             losses = take_steps(step, steps, self._history.steps, self._parameters)
         contract.require_same_parameters(self.network, self._parameters, by_identity=not self._trains_itself)
@@ -372,6 +375,7 @@ class ModuleModel:
     def _sample(self, sampling: Sampling) -> Batch:
         if not sampling.size:
             return self.space.empty()
+        self._stacking.forget_layout()
         with self._running(sampling.seed):
             drawn = np.concatenate([self._draw(chunk) for chunk in sampling.chunks])
         return self._decoded(drawn, sampling)
@@ -417,7 +421,7 @@ class ModuleModel:
 
     def _start(self) -> None:
         """Replaces the module by a new one. It is created on the CPU, so that no weight depends on the device."""
-        for name in ("network", "_mode", "_tensors", "_untrained"):  # Two modules may not fit in memory.
+        for name in ("network", "_mode", "_untrained"):  # Two modules may not fit in memory.
             vars(self).pop(name, None)
         self._optimizer: Adam | None = None
         self._parameters: list[nn.Parameter] = []  # It is filled after the first step.
@@ -427,30 +431,21 @@ class ModuleModel:
         if has_accelerator() or self.device.type != "cpu":
             move_tensors(self.network, self.device)
         self._mode = ModeSwitch(self.network)
-        self._tensors = tensors_of(self.network)
-        ignored = {*vars(self), "_untrained", "_kind"} - {"network"}
+        self._stacking = StackStatus(self._layout, FEWEST)
+        ignored = {*vars(self), "_untrained"} - {"network"}
         self._untrained = Snapshot(self, ignored, saves_constants=True)
-        self._kind = self._stacking_key()
 
-    def _restarted(self, seed: int) -> ModuleModel:
-        """Returns a scratch copy of this model with a new module."""
-        other = copy.copy(self)
-        other._seed = seed
-        other._start()
-        return other
-
-    def _stacking_key(self) -> Hashable:
-        """Returns a key that is equal for modules that differ only in their weights, if stacking may pay."""
-        tensors = self._tensors.values()
-        if self._trains_itself or self._anew or self.device.type != "cpu" or any(map(nn.parameter.is_lazy, tensors)):
-            return None
-        is_small = sum(map(Tensor.numel, tensors)) <= _MOST_STACKED_WEIGHTS
-        has_few_rows = self._schedule.batch * math.prod(self._rows.shape) <= _MOST_STACKED_VALUES
-        has_hooks = any(one._backward_hooks or one._post_accumulate_grad_hooks for one in tensors)
-        if not (is_small and has_few_rows) or has_hooks:
-            return None
-        settings = self._schedule.batch, self._rows.shape, self._threads, repr(self._options)
-        return hash((*settings, self._untrained.outline(tensors)))
+    def _layout(self) -> Layout:
+        if self._trains_itself or self._anew or self.device.type != "cpu":
+            raise UnstackableError("it has a train_step, starts anew or is on a GPU")
+        if any(type(part).train is not nn.Module.train for part in self.network.modules()):
+            raise UnstackableError("it has its own method train")
+        key, tensors = layout_of(self.network)
+        if sum(map(Tensor.numel, tensors)) > _MOST_STACKED_WEIGHTS:
+            raise UnstackableError("it is too large")
+        if self._schedule.batch * math.prod(self._rows.shape) > _MOST_STACKED_VALUES:
+            raise UnstackableError("its minibatches are too large")
+        return Layout(key + repr(self._mode.fixed_names).encode(), tensors)
 
     def _new_module(self) -> nn.Module:
         if isinstance(self._module, nn.Module):

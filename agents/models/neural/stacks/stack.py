@@ -1,71 +1,88 @@
-"""Networks of the same shape that `torch.func.vmap` evaluates and trains as one."""
+"""Networks of the same layout that `torch.func.vmap` evaluates and trains as one."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
+from operator import is_
 from typing import Any, final
 
 import torch
 from torch import Tensor, nn
 from torch.func import vmap
 
-from ..tensors import Rows, StackedStreams, call_with_weights
+from ..modules.adam import Adam
+from ..tensors import Rows, StackedStreams
+from .layout import Layout, UnstackableError, structure_of, with_tensors
 
-type Work[Result] = Callable[[Sequence[Rows], StackedStreams], Result]
-"""A function that a `Stack` evaluates for each network, given its rows and its random stream."""
+type Work[Result] = Callable[[nn.Module, Sequence[Rows], StackedStreams], Result]
+"""A function that a `Stack` evaluates for each network, given that network, its rows and its random stream."""
 
 
 @final
 class Stack:
-    """Networks of the same shape that are trained together with Adam, each with its own learning rate.
+    """Networks of the same layout that are trained together with Adam, each with its own learning rate.
+
+    Their code runs on a temporary copy that holds only stacked tensors, and values that all networks have in common.
+    Nothing of one network can therefore reach another, and none is changed until `write` is called.
 
     Arguments:
-        network: the network into which the weights of each are substituted.
-        tensors: the `tensors_of` each network, which are not changed until `write` is called.
+        network: the first network, in the mode in which all are to run.
+        layouts: the layout of each network. All have the same key.
         streams: the random generator of each network.
         optimizers: the optimiser of each network, from whose state training continues. It is empty for sampling.
+
+    Attributes:
+        weights: the stacked tensors, in the order of the layouts.
     """
 
     def __init__(
         self,
         network: nn.Module,
-        tensors: Sequence[Mapping[str, Tensor]],
+        layouts: Sequence[Layout],
         streams: Sequence[torch.Generator],
-        optimizers: Sequence[torch.optim.Adam] = (),
+        optimizers: Sequence[Adam] = (),
     ) -> None:
-        self._network = network
-        self._tensors = tensors
+        self._network = with_tensors(network, layouts[0].tensors, layouts[0].tensors)  # It keeps the present mode.
+        self._structure, _ = structure_of(network)
+        self._tensors = list(zip(*(layout.tensors for layout in layouts), strict=True))
         self._streams = streams
         self._optimizers = optimizers
         with torch.no_grad():
-            self._weights = {name: torch.stack([own[name] for own in tensors]) for name in tensors[0]}
-        self._learned = {
-            name: one.requires_grad_() for name, one in self._weights.items() if tensors[0][name].requires_grad
-        }
-        self._adam = {name: self._stacked_state(name) for name in self._learned if optimizers}
-
-    @property
-    def weights(self) -> list[Tensor]:
-        """The stacked parameters and buffers."""
-        return list(self._weights.values())
+            self.weights = [torch.stack(own) for own in self._tensors]
+        trained = [k for k, own in enumerate(self._tensors) if own[0].requires_grad and optimizers]
+        self._adam = {k: self._stacked_state(self._tensors[k]) for k in trained}
+        for k in trained:
+            self.weights[k].requires_grad_()
+        self._constants = [(one, one.clone()) for one in self.weights if not one.requires_grad]
 
     def compute[Result](self, work: Work[Result], rows: Sequence[Rows], chosen: Sequence[int] | None = None) -> Result:
         """Evaluates `work` for each network, and returns the stacked results.
 
         Arguments:
-            work: the function to evaluate. For each network, the function runs with that network's weights substituted
-                into the first network. It may therefore call any method of the first network.
+            work: the function to evaluate.
             rows: the input rows of each source, as tensors `[players, n, …]`.
             chosen: the indices of the networks to evaluate; None for all.
+
+        Raises:
+            UnstackableError: the function has changed an attribute or a tensor of the network.
         """
-        weights, streams = self._weights, self._streams
+        weights = self.weights
+        streams = self._streams
         if chosen is not None and len(chosen) < len(streams):
             at = torch.as_tensor(chosen, device=streams[0].device)
-            weights = {name: values[at] for name, values in weights.items()}
+            weights = [values[at] for values in weights]
             streams = [streams[k] for k in chosen]
 
-        def compute_one(weights: dict[str, Tensor], rows: Sequence[Rows], player: Tensor) -> Result:
-            return call_with_weights(self._network, weights, lambda: work(rows, StackedStreams(streams, player)))
+        def compute_one(weights: list[Tensor], rows: Sequence[Rows], player: Tensor) -> Result:
+            network = with_tensors(self._network, [own[0] for own in self._tensors], weights)
+            result = work(network, rows, StackedStreams(streams, player))
+            structure, tensors = structure_of(network)
+            if structure != self._structure or not all(map(is_, tensors, weights)):
+                raise UnstackableError("its code changes its attributes")
+            return result
 
+        versions = [one._version for one in weights]
         results: Result = vmap(compute_one)(weights, rows, torch.arange(len(streams), device=streams[0].device))
+        if versions != [one._version for one in weights]:
+            raise UnstackableError("its code changes its tensors")
         return results
 
     @torch.no_grad()
@@ -83,15 +100,16 @@ class Stack:
         """
         (first, second), eps = (self._optimizers[0].param_groups[0][name] for name in ("betas", "eps"))
         everyone = len(chosen) == len(self._streams)
-        at: Any = slice(None) if everyone else torch.as_tensor(chosen)
+        at: Any = slice(None) if everyone else torch.as_tensor(chosen, device="cpu")
         scales: list[tuple[Tensor, Tensor, Tensor]] = []  # usually one, as step counts rarely differ
-        for p, slot in zip(self._learned.values(), self._adam.values(), strict=True):
+        for k, slot in self._adam.items():
+            p = self.weights[k]
             if p.grad is None:
                 continue
             slot["step"][at] += 1
             steps = slot["step"][at]
             if not scales or not torch.equal(steps, scales[-1][0]):
-                sizes = torch.tensor(rates, dtype=torch.float64) / (1 - first ** steps.double())
+                sizes = steps.new_tensor(rates, dtype=torch.float64) / (1 - first ** steps.double())
                 scales.append((steps, sizes.to(p), (1 - second ** steps.double()).sqrt().to(p)))
             shape, grad = (-1, *[1] * (p.dim() - 1)), p.grad[at]
             size, root = (scale.reshape(shape) for scale in scales[-1][1:])
@@ -104,14 +122,19 @@ class Stack:
 
     def is_finite(self) -> bool:
         """Returns whether all trainable weights are finite."""
-        return all(bool(p.isfinite().all()) for p in self._learned.values())
+        return all(bool(self.weights[k].isfinite().all()) for k in self._adam)
+
+    def require_constants(self) -> None:
+        """Raises `UnstackableError` if a tensor that is not trained has changed. Its version need not show that."""
+        if not all(torch.equal(now, before) for now, before in self._constants):
+            raise UnstackableError("its code changes its tensors")
 
     @torch.no_grad()
     def write(self) -> None:
         """Copies the trained weights and Adam's state back to each network and its optimiser."""
-        for name, stacked in self._adam.items():
-            parameters = [own[name] for own in self._tensors]
-            torch._foreach_copy_(parameters, self._weights[name].unbind())
+        for k, stacked in self._adam.items():
+            parameters = list(self._tensors[k])
+            torch._foreach_copy_(parameters, self.weights[k].unbind())
             if not stacked["step"].any():  # The loss does not depend on this parameter.
                 continue
             states = [optimizer.state[p] for optimizer, p in zip(self._optimizers, parameters, strict=True)]
@@ -122,15 +145,10 @@ class Stack:
                     for state, own in zip(states, values.unbind(), strict=True):
                         state[key] = own.clone()
 
-    def _stacked_state(self, name: str) -> dict[str, Tensor]:
+    def _stacked_state(self, parameters: Sequence[Tensor]) -> dict[str, Tensor]:
         """Returns Adam's step counts and moments of a parameter, which are zeros before its first step."""
-        zeros = torch.zeros_like(self._tensors[0][name])
+        zeros = torch.zeros_like(parameters[0])
         new = {"step": torch.zeros(()), "exp_avg": zeros, "exp_avg_sq": zeros}
-        pairs = zip(self._optimizers, self._tensors, strict=True)
-        states = [optimizer.state.get(own[name]) or new for optimizer, own in pairs]
+        pairs = zip(self._optimizers, parameters, strict=True)
+        states = [optimizer.state.get(own) or new for optimizer, own in pairs]
         return {key: torch.stack([state[key] for state in states]) for key in new}
-
-
-def tensors_of(network: nn.Module) -> dict[str, Tensor]:
-    """Returns the parameters and buffers of a network by name."""
-    return dict(network.named_parameters()) | dict(network.named_buffers())

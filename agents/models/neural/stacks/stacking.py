@@ -1,5 +1,6 @@
 """Trains or samples several instances of a `TorchModel` as one stacked network."""
 
+import copy
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
@@ -8,14 +9,15 @@ from typing import Any, NamedTuple
 import numpy as np
 import torch
 from numpy.typing import NDArray
-from torch import Tensor
+from torch import Tensor, nn
 
 from .....topology._support.machine_limits import usable_cpus
 from ...protocol import Source
 from ...sampling import minibatches
 from ..steps import LossError, SourceRows, use_threads
 from ..tensors import Rows, TorchStream, joined, length, to_batch, torch_stream
-from .stack import Stack, tensors_of
+from .layout import layout_of
+from .stack import Stack
 
 _LEAST = 8
 """The smallest number of networks for which stacking is faster than separate calls."""
@@ -87,8 +89,9 @@ def _learn_stacked(models: Sequence[_Model], requests: _Requests) -> Answers:
         model._row_encoding.fit(sources)
     streams = [torch_stream(rng, first.device) for _, rng in requests]
     picks = [list(minibatches(sources, first.batch, steps, rng)) for sources, rng in requests]
-    tensors = [tensors_of(model.network) for model in models]
-    stack = Stack(first.network, tensors, streams, [trainer.optimizer for trainer in trainers])
+    layouts = [layout_of(model.network) for model in models]
+    with first._mode.enabled():
+        stack = Stack(first.network, layouts, streams, [trainer.optimizer for trainer in trainers])
     total = torch.zeros((), device=first.device)
     for k in range(steps):
         groups: dict[tuple[_Part, ...], dict[int, list[Rows]]] = {}
@@ -98,8 +101,7 @@ def _learn_stacked(models: Sequence[_Model], requests: _Requests) -> Answers:
         for kinds, parts_of in groups.items():
             players = list(parts_of)
             rows = [_stacked(part) for part in zip(*parts_of.values(), strict=True)]
-            with first._mode.enabled():
-                loss = stack.compute(partial(_loss, first, kinds), rows, players).sum()
+            loss = stack.compute(partial(_loss, first, kinds), rows, players).sum()
             loss.backward()  # type: ignore[no-untyped-call]
             total += loss.detach()
             stack.step([trainers[p].rate_at(trainers[p].steps + k) for p in players], players)
@@ -127,11 +129,20 @@ def _stacked(groups: Sequence[Rows]) -> Rows:
     return {name: torch.stack([rows[name] for rows in groups]) for name in groups[0]}
 
 
-def _loss(model: _Model, kinds: Sequence[_Part], rows: Sequence[Rows], stream: TorchStream) -> Tensor:
+def _with_network(model: _Model, network: nn.Module) -> _Model:
+    other = copy.copy(model)
+    other.network = network
+    return other
+
+
+def _loss(
+    first: _Model, kinds: Sequence[_Part], network: nn.Module, rows: Sequence[Rows], stream: TorchStream
+) -> Tensor:
     """Returns the total loss of one minibatch.
 
     `rows` holds the minibatch as groups of rows. `kinds` states the size of each group, and whether it is private.
     """
+    model = _with_network(first, network)
     minibatch = [
         SourceRows(Source(model.space.empty(), kind.rows / model.batch, kind.own), part, kind.rows, private=False)
         for kind, part in zip(kinds, rows, strict=True)
@@ -149,9 +160,9 @@ def _generate_stacked(models: Sequence[_Model], requests: _Requests) -> Answers:
     if n == 0 or any(asked != n for asked, _ in requests):
         return [None] * len(models)
     streams = [torch_stream(rng, first.device) for _, rng in requests]
-    stack = Stack(first.network, [tensors_of(model.network) for model in models], streams)
+    stack = Stack(first.network, [layout_of(model.network) for model in models], streams)
     with torch.no_grad():
-        drawn = stack.compute(lambda rows, stream: first.draw(n, stream), [])
+        drawn = stack.compute(lambda network, _, stream: _with_network(first, network).draw(n, stream), [])
     answers: Answers = []
     for k, (model, (_, rng)) in enumerate(zip(models, requests, strict=True)):
         own = {name: values[k] for name, values in drawn.items()}

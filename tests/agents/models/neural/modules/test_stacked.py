@@ -159,11 +159,11 @@ def rows_after(models, schedule, rows=20):
     return np.array([one["x"] for one in call(models, "generate", lambda _: rows, 9, together=schedule[-1])])
 
 
-@pytest.mark.parametrize("module", [VAE, WithDistributions, WithDropout, PartlyTrained])
+@pytest.mark.parametrize("module", [VAE, WithDistributions, WithDropout, PartlyTrained, WithOwnConstant])
 def test_a_stack_differs_only_by_rounding(module):
     stacked, alone = models_of(module), models_of(module)
     assert rows_after(stacked, [True, False, True]) == pytest.approx(rows_after(alone, [False] * 3), abs=1e-4)
-    assert all(one._can_stack == {"learn": True, "generate": True} for one in stacked)
+    assert all(one._stacking.was_stacked and one._stacking.samples_alone is None for one in stacked)
     for one, other in zip(stacked, alone, strict=True):
         assert np.array(one._recorded_loss_curve()) == pytest.approx(np.array(other._recorded_loss_curve()), rel=1e-4)
 
@@ -175,7 +175,7 @@ def test_long_moves_and_any_number_of_rows(steps, rows):
 
 
 @pytest.mark.parametrize(
-    "module", [Counting, WithBatchNorm, RarelyRandom, Branching, WithOwnConstant, WithCapturedConstant, WithOtherNoise]
+    "module", [Counting, WithBatchNorm, RarelyRandom, Branching, WithCapturedConstant, WithOtherNoise]
 )
 def test_a_module_that_a_stack_would_change_trains_alone(module):
     together, alone = models_of(module), models_of(module)
@@ -192,7 +192,7 @@ def test_a_module_that_a_stack_would_change_trains_alone(module):
 def test_a_module_that_keeps_tensors_is_not_stacked(module):
     models = models_of(module)
     call(models, "learn", sources, 0, together=True)
-    assert models[0]._can_stack == {"learn": False}
+    assert models[0].kind is None
     assert all(np.isfinite(float(one)) for one in LOGGED)
 
 
@@ -222,7 +222,7 @@ def test_balanced_messages_are_sampled_in_a_stack():
         return [Request(k, 0, one, "generate", 10, np.random.default_rng(k)) for k, one in enumerate(models)]
 
     stacked = run_batched({one.player: partial(generate_balanced, one, may_defer=True) for one in requests()})
-    assert models[0]._can_stack["generate_classes"]
+    assert models[0]._stacking.checks["sampling"] == 1
     for (rows, weights), (alone, own_weights) in zip(stacked.values(), map(generate_balanced, requests()), strict=True):
         assert rows["c"].tolist() == [0, 0, 0, 0, 1, 1, 1, 2, 2, 2]
         assert rows["x"] == pytest.approx(alone["x"], abs=1e-4)

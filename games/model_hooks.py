@@ -7,11 +7,12 @@ members of a user's subclass. Code asks for them with `implements`, and never by
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache
 from inspect import get_annotations, getmembers, isfunction
-from typing import Any, Protocol, TypeGuard
+from typing import Any, NamedTuple, Protocol, TypeGuard
 
 import numpy as np
 
 from ..topology._support.values.arrays import Array, Integers
+from .exchange.moments import Extent
 from .space import Batch
 
 
@@ -36,8 +37,8 @@ class WrapsUsersModel(Protocol):
 
 def users_model(model: object) -> Any:
     """Returns the object that a model wraps, or else the model."""
-    while implements(model, WrapsUsersModel) and model._wrapped is not None:
-        model = model._wrapped
+    while implements(model, WrapsUsersModel) and (wrapped := model._wrapped) is not None:
+        model = wrapped
     return model
 
 
@@ -155,6 +156,36 @@ class RecordsLosses(Protocol):
 
     def _recorded_loss_curve(self) -> list[tuple[int, float]]:
         """Returns pairs of a step's number and the mean loss since the previous pair."""
+
+
+class Computation(NamedTuple):
+    """How the network of a player was computed.
+
+    Arguments:
+        device: the type of its device, such as `cuda`.
+        why_alone: why it was not trained in a stack, or None if it was.
+        why_sampled_alone: why a network that was trained in a stack was not sampled in one, or None.
+        notes: sentences on why it left the GPU, and on what changed its rows.
+    """
+
+    device: str
+    why_alone: str | None
+    why_sampled_alone: str | None = None
+    notes: tuple[str, ...] = ()
+
+
+class DescribesComputation(Protocol):
+    """A network that says how it was computed."""
+
+    def _computation(self) -> Computation | None:
+        """Returns None if it has not been trained since it was built or loaded."""
+
+
+class SharesScale(Protocol):
+    """A generator that scales its rows, and must use the scale of all players if they average its parameters."""
+
+    def _share_scale(self, extents: Mapping[str, Extent]) -> None:
+        """Fixes the scale, given the extent of each variable in the rows of all players."""
 
 
 class DelegatesRelease(Protocol):

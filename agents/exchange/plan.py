@@ -6,8 +6,9 @@ from typing import NamedTuple
 
 from ...games import Game, Gossip, PlayerSpec, Space
 from ...games.checks.personal_scope import personal_variables
-from ...games.exchange.moments import LabelledRows, Moments, pooled_moments
+from ...games.exchange.moments import Extent, LabelledRows, Moments, pooled_extents, pooled_moments
 from ...games.exchange.settings import SERVER, Exchange, ExchangeError
+from ...games.model_hooks import SharesScale, implements
 from ...games.personal import Personal, standardises_arrays
 
 
@@ -43,6 +44,7 @@ class ExchangePlan:
         rows: the number of rows on which each player trains, by which a server weights it; see `with_statistics`.
         moments: the moments of the labelled rows of all players, by which a network standardises a table. If they are
             None, each player starts from its own scaling, which is then merged like a parameter.
+        extents: the extents of the rows of all players, by which their generators scale them; see `SharesScale`.
     """
 
     settings: Exchange
@@ -52,6 +54,7 @@ class ExchangePlan:
     attacked: bool = False
     rows: Mapping[Hashable, int] = field(default_factory=dict)
     moments: Mapping[str, Moments] | None = None
+    extents: Mapping[str, Extent] | None = None
 
     @staticmethod
     def of(specs: Mapping[Hashable, PlayerSpec]) -> ExchangePlan | None:
@@ -71,10 +74,10 @@ class ExchangePlan:
         return ExchangePlan(settings, network, tuple(specs), server, attacked)
 
     def with_statistics(self, specs: Mapping[Hashable, PlayerSpec]) -> ExchangePlan:
-        """Returns the plan with the `rows` and `moments` of all players. A network trains only on labelled rows."""
+        """Returns the plan with the `rows` and the scale of all players. A network trains only on labelled rows."""
         plan = replace(self, rows={player: spec.rows for player, spec in specs.items()})
         if self.network is None:
-            return plan
+            return plan if self.settings.forwards else replace(plan, extents=_extents(specs))
         summaries = {}
         for player, spec in specs.items():
             summary = _labelled_rows(spec, SharedNetwork.of(spec) or self.network)
@@ -97,6 +100,18 @@ def server_of(game: Game) -> str | None:
     """Returns the name of the server that an engine adds to the players of a game, or None."""
     plan = plan_of(game)
     return None if plan is None else plan.server
+
+
+def _extents(specs: Mapping[Hashable, PlayerSpec]) -> dict[str, Extent] | None:
+    """Returns the extents of the rows of all players, or None if their generators need no common scale."""
+    if not any(spec.traits and implements(spec.traits.model_class, SharesScale) for spec in specs.values()):
+        return None
+    if any(spec.summary is not None for spec in specs.values()):
+        raise ExchangeError(
+            "modules that average their parameters need one scale, which is measured on the rows of all players; set "
+            "data.where=driver"
+        )
+    return pooled_extents([part for spec in specs.values() for part in spec.parts])
 
 
 def _labelled_rows(spec: PlayerSpec, network: SharedNetwork) -> LabelledRows | None:

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from ...games.metadata.columns import Column
+from ...games.model_hooks import Computation
 from ..models.protocol import Array, State
 from .gains import Rows
 from .results import NashCheck
@@ -65,6 +66,7 @@ class Findings:
         scores: the prediction metrics of a model that has neither test rows nor a baseline, by kind of rows.
         failure: the error that prevented these scores, or None.
         losses: the training losses of the generator; see `RecordsLosses`.
+        computation: how the generator was computed, if it is a network.
         nash_check: the comparison of generated rows with the training mixture at the end, or None.
         kept_private_images: whether the personal model fell back on the private images; see `Personal.own_rows`.
     """
@@ -75,5 +77,6 @@ class Findings:
     scores: Mapping[Rows, Mapping[str, float]] = field(default_factory=dict)
     failure: str | None = None
     losses: Sequence[tuple[int, float]] = ()
+    computation: Computation | None = None
     nash_check: NashCheck | None = None
     kept_private_images: bool = False

@@ -9,7 +9,7 @@ import numpy as np
 
 from ...games import Batch
 from ...games.exchange.settings import merges_parameters
-from ...games.model_hooks import RecordsLosses, implements
+from ...games.model_hooks import DescribesComputation, RecordsLosses, implements
 from ...games.specs.classes import class_histogram
 from ..models.seeding import seeded_for
 from ..player import Player
@@ -78,6 +78,8 @@ class PlayerMeasurement:
                 found["generator"] = self.finishing.store_generator(player.key[1], player.model.state())
             if self.last and implements(player.model, RecordsLosses):
                 found["losses"] = player.model._recorded_loss_curve()
+            if self.last and implements(player.model, DescribesComputation):
+                found["computation"] = player.model._computation()
             if self.checks and player.name not in self.finishing.unchecked:
                 from .nash.check import check_player
 

@@ -66,7 +66,7 @@ def seeded_globals(seed: int) -> Iterator[None]:
             if (torch := sys.modules.get("torch")) is not None:
                 torch.default_generator.manual_seed(seed)
                 if has_accelerator():
-                    torch.manual_seed(seed)
+                    _seed_accelerator(torch, seed)
             yield
     finally:
         _THREAD.shared = shared
@@ -158,16 +158,25 @@ def _save_states(at_end: ExitStack) -> None:
         return
     at_end.callback(torch.random.set_rng_state, torch.random.get_rng_state())
     if has_accelerator():
-        devices = torch.get_device_module(torch.accelerator.current_accelerator())
-        # Reading a state would initialise CUDA, whereas seeding is postponed until something else does.
-        if getattr(devices, "is_initialized", devices.is_available)():
-            for index in range(devices.device_count()):
-                at_end.callback(devices.set_rng_state, devices.get_rng_state(index), index)
+        devices = _accelerators(torch)
+        # Reading a state initialises CUDA, and so applies a seed that the user has set before. No memory is taken.
+        for index in range(devices.device_count()):
+            at_end.callback(devices.set_rng_state, devices.get_rng_state(index), index)
+
+
+def _seed_accelerator(torch: Any, seed: int) -> None:
+    """Seeds each GPU. `torch.manual_seed` would take milliseconds, for all the kinds of devices that are absent."""
+    devices = _accelerators(torch)
+    getattr(devices, "manual_seed_all", devices.manual_seed)(seed)
+
+
+def _accelerators(torch: Any) -> Any:
+    return torch.get_device_module(torch.accelerator.current_accelerator())
 
 
 @cache
 def has_accelerator() -> bool:
-    """Returns whether torch can use a GPU. Seeding for one takes milliseconds, also in a CUDA build without any."""
+    """Returns whether torch can use a GPU."""
     return bool(sys.modules["torch"].accelerator.is_available())
 
 

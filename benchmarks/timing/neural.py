@@ -26,7 +26,6 @@ import torch
 
 from nashgossip.agents import Source, blueprints
 from nashgossip.agents.models.neural import HVAE, Fast, PaperDigits
-from nashgossip.agents.models.neural.steps import Trainer
 from nashgossip.agents.models.neural.tensors import joined
 from nashgossip.games import Game, PlayerSpec, Space, Variable, load_dataset
 from nashgossip.runners import build_game, load_experiment, play
@@ -89,7 +88,7 @@ def plain_loop(threads: int, steps: int) -> float:
     """Returns the steps per second of a plain loop that trains both players on whole minibatches."""
     torch.set_num_threads(threads)
     nets = [paper(k).network for k in range(2)]
-    trainers = [Trainer(net, 1e-4) for net in nets]
+    optimizers = [torch.optim.Adam(net.parameters(), 1e-4, fused=True) for net in nets]
     rows = [torch.from_numpy(np.array(r["x"])).float() for r in private_rows()]
     stream, whole = torch.Generator().manual_seed(0), 1_000_000
 
@@ -100,7 +99,7 @@ def plain_loop(threads: int, steps: int) -> float:
             own = {"x": rows[k][torch.randint(len(rows[k]), (500,), generator=stream)]}
             with torch.no_grad():
                 whole_own, dreamt = net.complete(own, stream, whole), net.generate(500, stream, whole)
-            optimizer = trainers[k].optimizer
+            optimizer = optimizers[k]
             optimizer.zero_grad()
             loss = -net.log_joint(joined([whole_own, made[1 - k]])).mean()
             taught = joined([dreamt, made[1 - k]])

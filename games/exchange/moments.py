@@ -1,4 +1,4 @@
-"""The counts, means and variances of labelled rows, on which players agree before they train one network.
+"""The counts, means, variances and ranges of rows, on which players agree before they train one network.
 
 The agreement costs no bytes, and attacks do not alter it, which favours the methods that exchange parameters.
 """
@@ -22,6 +22,14 @@ class Moments(NamedTuple):
     rows: int
     mean: Array
     variance: Array
+
+
+class Extent(NamedTuple):
+    """The moments of one variable, and the least and the largest of each of its values, `[size]`."""
+
+    moments: Moments
+    low: Array
+    high: Array
 
 
 @dataclass(frozen=True, eq=False)
@@ -61,6 +69,17 @@ def pooled_moments(summaries: Sequence[LabelledRows]) -> dict[str, Moments]:
     """Returns the moments of all rows together. Their variance includes the spread between the players' means."""
     groups = by_key((name, moments) for summary in summaries for name, moments in summary.moments.items())
     return {name: _pooled(group) for name, group in groups.items()}
+
+
+def pooled_extents(parts: Sequence[Batch]) -> dict[str, Extent]:
+    """Returns the extent of each variable in all these rows together."""
+    groups = by_key((v, part[v.name].reshape(len(part), -1)) for part in parts if part for v in part.space)
+    extents = {}
+    for variable, group in groups.items():
+        low = np.min([values.min(axis=0) for values in group], axis=0).astype(np.float64)
+        high = np.max([values.max(axis=0) for values in group], axis=0).astype(np.float64)
+        extents[variable.name] = Extent(_pooled([_moments(variable, values) for values in group]), low, high)
+    return extents
 
 
 def _moments(variable: Variable, values: NDArray[np.generic]) -> Moments:

@@ -15,6 +15,7 @@ from ..plain_values import flat
 from ..scoring.player_scores import PlayerScore, final_scores, measured_scores
 from .content import Answer
 from .facts import Figures, convergence_texts, cost_text, honesty_sentence, privacy_sentence, unpaid_sentence
+from .networks import networks_texts
 from .scores.comparisons import MetricComparison, all_comparisons
 from .wording import number, outcome_label
 
@@ -71,6 +72,7 @@ def final_answer(
         "gain": "; ".join(filter(None, gain_notes)),
         "metrics": ", ".join(f"{name} {number(value, '.4g')}" for name, value in metrics.items()),
         "cost": cost_text(figures, clock),
+        **networks_texts(summary.get("networks")),
         "privacy": privacy_sentence(summary["privacy"], summary["players"]),
         "generators": FAITHFUL if summary["privacy"].get("faithful") else None,
         "caveat": " ".join(summary["privacy"].get("not_covered") or ()),

@@ -34,6 +34,7 @@ from ..scoring.honest_scores import honest
 from ..scoring.player_scores import population_columns
 from ..scoring.run_results import RunResults
 from .findings import sources_note
+from .networks import networks_section
 from .scores.coverage import scored_personal
 from .wording import CLASS_SHARE_NOTE
 
@@ -530,6 +531,12 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
         lambda o: o.copying and o.copying.as_json(),
         kind=_Section,
     ),
+    Column(
+        "networks",
+        "devices and stacking of the players' networks",
+        lambda o: networks_section(o._computations),
+        kind=_Section,
+    ),
     Column("metrics", "mean of each of the user's player metrics", _metric_means, kind=dict[str, Number] | None),
     Column("class_names", "names of the classes, by number", lambda o: [*o.class_names] or None, kind=list[str] | None),
     Column("changes", "players that joined or left", lambda o: [one.figures() for one in o.changes], kind=list[Any]),
@@ -589,6 +596,7 @@ OPTIONAL_COLUMNS = (
     "class_names",
     "generators_scored",
     "copied_rows",
+    "networks",
     "accuracy.min",
     "auc.min",
     "gain.r2",

@@ -137,6 +137,7 @@ def conclude(
         measurements=compared_measurements(monitor),
         examiner=examiner,
         aside=last.aside,
+        _computations=[found.computation for found in last._findings.values() if found.computation is not None],
         privacy=privacy_figures(game, last.players, changing=monitor.reference.changing),
         honest_error=honest_error(game, monitor, prediction),
         changes=() if phases is None else tuple(_changes(monitor, monitor.last.time, phases)),

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, cast, get_args
 from ...agents import State
 from ...agents.metrics.gains import CaresAbout
 from ...games import Batch, Prediction
+from ...games.model_hooks import Computation
 from ...games.phases import Change
 from ...topology import require_name
 from ..convergence.diagnosis.findings import Finding
@@ -112,6 +113,7 @@ class Outcome:
     examiner: _ExaminerField = _ExaminerField()
     changes: Sequence[Change] = ()
     aside: Mapping[Hashable, str] = field(default_factory=dict)
+    _computations: Sequence[Computation] = ()
     honest_error: Mapping[str, float | int | None] | None = None
     privacy: Mapping[str, float | int | None] = field(default_factory=dict)
     graph: "nx.DiGraph[Any] | None" = None

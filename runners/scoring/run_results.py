@@ -6,6 +6,7 @@ from typing import Any, Protocol
 
 from ...agents.metrics.gains import CaresAbout
 from ...games import Prediction
+from ...games.model_hooks import Computation
 from ...games.phases import Change
 from ..convergence.diagnosis.findings import Finding
 from ..convergence.measurement import Measurement
@@ -32,6 +33,7 @@ class RunResults(Protocol):
     measurements: Sequence[Measurement]
     changes: Sequence[Change]
     aside: Mapping[Hashable, str]
+    _computations: Sequence[Computation]
     honest_error: Mapping[str, float | int | None] | None
     mmd: Mapping[str, object] | None
     _sources: SourceShares | Finding

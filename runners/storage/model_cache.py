@@ -204,6 +204,6 @@ class _Unpickler(pickle.Unpickler):
     def find_class(self, module: str, name: str) -> Any:
         if (module, name) not in (("torch", "device"), ("torch.storage", "_load_from_bytes")):
             return super().find_class(module, name)
-        from ...agents.models.neural.devices import device_or_cpu, load_storage
+        from ...agents.models.neural.trainer.devices import device_or_cpu, load_storage
 
         return device_or_cpu if name == "device" else load_storage

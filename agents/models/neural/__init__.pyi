@@ -17,9 +17,9 @@ from .modules.flow_matching import FlowMatching as FlowMatching
 from .modules.model import ModuleModel as ModuleModel
 from .pretrained import PretrainedError as PretrainedError
 from .pretrained import PretrainedFeatures as PretrainedFeatures
-from .steps import ArchitectureError as ArchitectureError
-from .steps import LossError as LossError
-from .steps import MemoryLimitError as MemoryLimitError
 from .steps import RowLosses as RowLosses
 from .steps import SourceRows as SourceRows
+from .trainer.errors import ArchitectureError as ArchitectureError
+from .trainer.errors import LossError as LossError
+from .trainer.errors import MemoryLimitError as MemoryLimitError
 from .training import TorchModel as TorchModel

@@ -22,8 +22,7 @@ from .conditionals import (
     Seen,
 )
 from .inverting import InvertingConditionals
-from .modes import inference
-from .steps import RowLosses, SourceRows, has_secret_gaps, use_threads
+from .steps import RowLosses, SourceRows, has_secret_gaps
 from .subclassing import named_architecture, require_label
 from .tensors import (
     Rows,
@@ -36,6 +35,7 @@ from .tensors import (
     to_float64,
     torch_stream,
 )
+from .trainer.modes import inference
 from .training import TorchModel
 
 CONDITIONAL_ARCHITECTURES: dict[str, Callable[..., ConditionalArchitecture]] = {
@@ -220,21 +220,19 @@ class DependencyNetwork(TorchModel["Gibbs"]):
             raise SpaceError("this model has no label, so it cannot classify")
         if not batch:
             return np.empty((0, self.space[self._label].categories or 1))
-        use_threads(self.threads)
         stream = torch.Generator(self.device).manual_seed(0)
         pieces = _pieces(self._network_rows(self._scaled_tensors(batch)), len(batch), self.chunk)
         sweeps = self._class_sweeps if self._alone is None else 0
-        with torch.inference_mode():
+        with torch.inference_mode(), self._running():
             shares = [self.network.class_shares(rows, self._label, n, stream, sweeps) for rows, n in pieces]
         return to_float64(torch.cat(shares))
 
     def _completed(self, given: Batch | None, n: int, rng: np.random.Generator) -> Batch:
-        use_threads(self.threads)
         stream = torch_stream(rng, self.device)
         if n == 0:
             return self.space.empty()
         rows = {} if given is None else self._network_rows(self._scaled_tensors(given))
-        with torch.inference_mode(), self._mode.seeded(stream):
+        with torch.inference_mode(), self._running(stream):
             whole = self.network.complete(
                 rows, n, stream, self._sweeps, self.chunk, noise=self._pixel_noise, label=self._label
             )

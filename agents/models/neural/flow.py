@@ -16,7 +16,7 @@ from ....games.variables.row_matrix import from_matrix, to_matrix
 from ..encoding import standardising
 from ..protocol import Array, not_learned, require_at_least
 from ..sampling import row_weights
-from .steps import RowLosses, SourceRows, use_threads
+from .steps import RowLosses, SourceRows
 from .subclassing import whole_rows
 from .tensors import chunk_sizes, normal, to_float64, torch_stream
 from .training import TorchModel
@@ -108,9 +108,8 @@ class FlowModel(TorchModel["_ScaledFlow"]):
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """Samples n rows from the flow."""
         self._require_scaled()
-        use_threads(self.threads)
         stream = torch_stream(rng, self.device)
-        with torch.no_grad():
+        with torch.no_grad(), self._running():
             parts = [to_float64(self.network.draw(size, stream)) for size in chunk_sizes(n, _CHUNK)]
         return from_matrix(self.space, np.concatenate(parts)) if parts else self.space.empty()
 
@@ -119,9 +118,8 @@ class FlowModel(TorchModel["_ScaledFlow"]):
         self._require_scaled()
         if not batch:
             return np.empty(0)
-        use_threads(self.threads)
         rows = torch.as_tensor(to_matrix(self.space, batch), dtype=torch.float32, device=self.device)
-        with torch.no_grad():
+        with torch.no_grad(), self._running():
             return to_float64(torch.cat([self.network.log_density(part) for part in torch.split(rows, _CHUNK)]))
 
     def _require_scaled(self) -> None:

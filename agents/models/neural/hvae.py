@@ -22,8 +22,7 @@ from .hvae_networks import (
     Fast,
     _Autoregressive,
 )
-from .modes import inference
-from .steps import RowLosses, SourceRows, has_secret_gaps, use_threads
+from .steps import RowLosses, SourceRows, has_secret_gaps
 from .subclassing import named_architecture, require_label
 from .tensors import (
     HALF_LOG_TAU,
@@ -47,6 +46,7 @@ from .tensors import (
     torch_stream,
     uniform,
 )
+from .trainer.modes import inference
 from .training import TorchModel
 
 type LogFactor = Callable[[], Tensor]
@@ -301,8 +301,7 @@ class HVAE(TorchModel["Hierarchy"]):
 
     def _in_chunks[Result](self, batch: Batch, function: Callable[[Rows], Result]) -> list[Result]:
         """Applies a function to each chunk of the rows, without gradients, and returns the results."""
-        use_threads(self.threads)
-        with torch.inference_mode():
+        with torch.inference_mode(), self._running():
             return [function(rows) for rows in cut(self._scaled_tensors(batch), _CHUNK)]
 
 

@@ -12,7 +12,11 @@ from torch import Tensor, nn
 
 from ....topology._support.cache import user_cache
 from ..seeding import seeded_globals
-from .steps import use_threads
+from .trainer.adam import Adam
+from .trainer.devices import Placement
+from .trainer.kernels import use_threads
+from .trainer.modes import ModeSwitch
+from .trainer.trainer import Trainer
 
 _BATCH, _RATE = 64, 4e-3
 
@@ -25,7 +29,7 @@ _SMALLEST = 6
 _CHUNK = 1000
 """The number of images per forward pass. This number is small enough for the activations to stay in the cache."""
 
-_VERSION = 1
+_VERSION = 2
 """The version number in the cache key of evaluation classifiers.
 
 Increase it when the network, its name or its training changes, so that cached classifiers are retrained.
@@ -86,7 +90,6 @@ class Judge:
             )
         if epochs is not None and epochs < 1:
             raise JudgeError(f"epochs is {epochs}, expected at least 1, or None")
-        use_threads(1)
         order = np.random.default_rng(seed).permutation(len(pictures))
         held, kept = order[: len(order) // 10], order[len(order) // 10 :]
         with seeded_globals(seed):
@@ -96,17 +99,17 @@ class Judge:
         steps = -(-len(kept) // _BATCH)
         total = steps * (epochs or max(_EPOCHS, -(-_STEPS // steps)))
         rows, row_classes = torch.as_tensor(pictures), torch.as_tensor(targets)
-        optimizer = torch.optim.Adam(network.parameters(), lr=_RATE, foreach=True)
-        decay = torch.optim.lr_scheduler.LambdaLR(optimizer, lambda step: 1 - step / (total + 1))
         rng = np.random.default_rng([seed, 1])
-        for _ in range(total // steps):
-            shuffled = torch.as_tensor(rng.permutation(kept))
-            for batch in torch.split(shuffled, _BATCH):
-                loss = nn.functional.cross_entropy(network(rows[batch]), row_classes[batch])
-                optimizer.zero_grad()
-                loss.backward()  # type: ignore[no-untyped-call]
-                optimizer.step()
-                decay.step()
+        passes = (torch.as_tensor(rng.permutation(kept)) for _ in range(total // steps))
+        batches = (batch for shuffled in passes for batch in torch.split(shuffled, _BATCH))
+
+        def losses(_: int) -> list[Tensor]:
+            batch = next(batches)
+            return [nn.functional.cross_entropy(network(rows[batch]), row_classes[batch])]
+
+        trainer = Trainer(network, Placement(torch.device("cpu")), ModeSwitch(network), threads=1)
+        trainer.adam = Adam(network.parameters())
+        trainer.descend(losses, lambda k: trainer.adam.step(_RATE * (1 - k / (total + 1))), total, seed=None)
         judge = cls(network, 0.0)
         judge.accuracy = float((judge.classes(pictures[held]) == targets[held]).mean())
         return judge

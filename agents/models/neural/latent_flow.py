@@ -14,7 +14,7 @@ from ....games.space import describe_variables
 from ....topology._support.values.counts import require_count
 from ..protocol import Array, not_learned
 from ..sampling import class_weights
-from .steps import RowLosses, SourceRows, use_threads
+from .steps import RowLosses, SourceRows
 from .subclassing import refuse_privacy, whole_rows
 from .tensors import draw_classes, normal, one_hot, perceptron, to_batch, to_float64, torch_stream, uniform
 from .training import TorchModel
@@ -150,8 +150,7 @@ class LatentFlowModel(TorchModel["_Networks"]):
     def _images_of(self, classes: Tensor, stream: torch.Generator) -> Batch:
         if not len(classes):
             return self.space.empty()
-        use_threads(self.threads)
-        with torch.no_grad():
+        with torch.no_grad(), self._running():
             x = torch.cat([self.network.draw(part, stream) for part in torch.split(classes, _CHUNK)])
         rows = {self._image.name: x.reshape(-1, *self._image.shape)}
         if self._label is not None:

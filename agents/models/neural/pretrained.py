@@ -16,7 +16,7 @@ from ....topology._support.extras import missing_extra
 from ....topology._support.notes import Note
 from ....topology._support.phrases import on_one_line
 from .pooling import image_features
-from .steps import MemoryLimitError
+from .trainer.errors import MemoryLimitError
 
 
 class PretrainedError(ValueError):

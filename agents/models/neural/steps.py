@@ -1,11 +1,8 @@
-"""Gradient steps that are rolled back if they fail, and differentially private gradient steps (DP-SGD)."""
+"""The losses of single rows, and their differentially private gradients (DP-SGD)."""
 
-import cmath
-import copy
 import math
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from functools import partial
 from typing import Any, final
 
 import numpy as np
@@ -17,33 +14,11 @@ from ....games import Batch
 from ....games.privacy import PrivacyError, noise_generator
 from ....games.releases.secret_noise import SecretGenerator
 from ....topology._support.reprs import short_repr
-from ....topology._support.values.mappings import only
 from ..accounting import PrivacyPlan
-from ..protocol import Source, State, took_step
+from ..protocol import Source
 from ..sampling import PrivateMinibatches
 from ..schedule_accounting import StepAccountant
-from .tensors import Rows, as_array, call_with_weights, cut, length, torch_stream
-
-
-class LossError(RuntimeError):
-    """A loss or an updated parameter was not finite. A `Trainer` restores its state from before the call.
-
-    Unlike `BatchError`, this error does not mean that the rows were invalid.
-    """
-
-
-class MemoryLimitError(RuntimeError):
-    """The device has too little memory for a step. The message states which setting to reduce.
-
-    Unlike Python's `MemoryError`, this error also covers the memory of a GPU.
-    """
-
-
-class ArchitectureError(ValueError):
-    """A saved state belongs to a model with a different network architecture.
-
-    Unlike `CheckpointError`, this error does not mean that the file is unreadable.
-    """
+from .tensors import Rows, call_with_weights, cut, length, torch_stream
 
 
 @dataclass(frozen=True)
@@ -103,205 +78,13 @@ def has_secret_gaps(plan: PrivacyPlan | None) -> bool:
     return plan is None or not plan.public_gaps
 
 
-# --- guarded steps ----------------------------------------------------------------------------------------------------
-
-
-type Losses = Callable[[int], Iterable[Tensor]]
-"""A function that returns the terms of the loss of step k."""
-
-
-@final
-class Trainer:
-    """Trains a module with Adam, rolls back failed calls, and saves its state as plain arrays.
-
-    Arguments:
-        module: the module to train.
-        rate: the learning rate.
-        decay: the number of steps after which the learning rate has halved (it decays like 1/t); None for no decay.
-        restart: the step at which the learning rate is reset to `rate`, once; None for never.
-
-    Sources: Kingma & Ba, *Adam: A Method for Stochastic Optimization*, 2015; Loshchilov & Hutter, *SGDR: Stochastic
-    Gradient Descent with Warm Restarts*, 2017.
-    """
-
-    def __init__(self, module: nn.Module, rate: float, decay: float | None = None, restart: int | None = None) -> None:
-        self.module = module
-        self.pace = rate, decay, restart
-        self.steps = 0
-        self._parameters = [p for p in module.parameters() if p.requires_grad]
-        self.optimizer = torch.optim.Adam(self._parameters, lr=rate, foreach=True)
-
-    def take(self, losses: Losses, steps: int) -> None:
-        """Takes gradient steps on `losses(k)`, k = 0 … steps − 1.
-
-        The computation graph of each term is freed before the next term is computed. The iterator of the terms may also
-        add to the gradients directly (see `PrivateSteps`).
-
-        Raises:
-            LossError: a loss or a parameter was not finite. The module and the optimiser are restored.
-            MemoryLimitError: the device ran out of memory. The module and the optimiser are restored.
-        """
-        before = copy.deepcopy((learned_tensors(self.module), self.optimizer.state_dict()))
-        try:
-            take_steps(partial(self._descend, losses), steps, self.steps, self._parameters)
-        except Exception:
-            _fill(self.module, before[0])
-            self.optimizer.load_state_dict(before[1])
-            raise
-        self.steps += steps
-
-    def state(self) -> State:
-        """Returns the parameters, Adam's moments and the number of steps."""
-        slots = self.optimizer.state
-        moments = [{key: as_array(slots[p][key]) for key in slots[p]} if p in slots else None for p in self._parameters]
-        arrays = {name: as_array(tensor) for name, tensor in learned_tensors(self.module).items()}
-        return {"module": arrays, "steps": self.steps, "moments": moments}
-
-    def load(self, state: State) -> None:
-        """Restores a result of `state()`. Training then continues exactly as in the saved trainer.
-
-        Raises:
-            ArchitectureError: the state is from a module with a different architecture.
-        """
-        load_arrays(self.module, state["module"])
-        self.steps = int(state["steps"])
-        self.optimizer.state.clear()
-        for parameter, moments in zip(self._parameters, state["moments"], strict=True):
-            if moments is not None:
-                self.optimizer.state[parameter] = {
-                    # Adam counts its steps on the CPU, whatever the device of the moments
-                    key: torch.as_tensor(np.array(value)).to("cpu" if key == "step" else parameter)
-                    for key, value in moments.items()
-                }
-
-    def rate_at(self, step: int) -> float:
-        """Returns the learning rate at a given step."""
-        rate, decay, restart = self.pace
-        since = step if restart is None or step < restart else step - restart
-        return rate if decay is None else rate / (1 + since / decay)
-
-    def _descend(self, losses: Losses, k: int) -> Tensor:
-        self.optimizer.param_groups[0]["lr"] = self.rate_at(self.steps + k)
-        self.optimizer.zero_grad()
-        total = torch.zeros((), device=self._parameters[0].device)
-        for loss in losses(k):
-            loss.backward()  # type: ignore[no-untyped-call]
-            total += loss.detach()
-        self.optimizer.step()
-        return total
-
-
-def take_steps(
-    step: Callable[[int], Tensor | float | None], steps: int, taken: int, parameters: Iterable[Tensor]
-) -> dict[int, float]:
-    """Calls `step(k)` for k = 0 … steps − 1, reports the progress, and checks the result.
-
-    Arguments:
-        step: takes one gradient step, and returns its loss, or None if that is unknown.
-        taken: the number of earlier steps.
-        parameters: the tensors that must stay finite.
-
-    Returns:
-        The known losses by the number of their step, which counts from 1 and includes the earlier steps.
-
-    Raises:
-        LossError: a loss or a parameter was not finite.
-        MemoryLimitError: the device ran out of memory.
-    """
-    losses: dict[int, Tensor | float] = {}  # They are read at the end, because reading waits for the device.
-    try:
-        for k in range(steps):
-            took_step(k, steps)
-            if (loss := step(k)) is not None:
-                losses[taken + k + 1] = loss
-    except Exception as error:
-        if is_out_of_memory(error):
-            raise MemoryLimitError(
-                "memory ran out during a gradient step; reduce the minibatch (model batch), the rows that a TorchModel "
-                "computes at a time (model chunk, for texts below 8), the widths of the networks, or the number of "
-                "players per machine"
-            ) from error
-        _finite_losses(losses)  # Steps after a non-finite loss can raise arbitrary errors.
-        raise
-    values = _finite_losses(losses)
-    # A non-finite gradient in the last step corrupts the weights although that step's loss was finite.
-    if not all(map(_is_finite, parameters)):
-        raise _loss_error(f"a parameter became infinite or NaN by step {taken + steps}")
-    return values
-
-
-def _is_finite(values: Tensor) -> bool:
-    # The sum is several times faster, but it can overflow.
-    return cmath.isfinite(values.detach().sum().item()) or bool(values.isfinite().all())
-
-
-def _finite_losses(losses: Mapping[int, Tensor | float]) -> dict[int, float]:
-    values = {number: float(loss) for number, loss in losses.items()}
-    for number, value in values.items():
-        if not math.isfinite(value):
-            raise _loss_error(f"the loss is {value} at step {number}")
-    return values
-
-
-def _loss_error(problem: str) -> LossError:
-    return LossError(f"{problem}; reduce the learning rate, or check the training rows")
-
-
-def use_threads(count: int) -> None:
-    """Sets the number of threads that torch uses for one CPU operation in this process.
-
-    With one thread, a player's results do not depend on the number of cores. Running players in parallel is also faster
-    than parallelising one small step.
-    """
-    if torch.get_num_threads() != count:
-        torch.set_num_threads(count)
-
-
-def is_out_of_memory(error: Exception) -> bool:
-    """Returns whether an exception means that the device or the machine ran out of memory."""
-    return isinstance(error, torch.OutOfMemoryError | MemoryError) or "can't allocate memory" in str(error)
-
-
-# --- weights as plain arrays ------------------------------------------------------------------------------------------
-
-
-def load_arrays(module: nn.Module, arrays: Mapping[str, Any]) -> None:
-    """Loads the `learned_tensors` of a module from arrays.
-
-    Raises:
-        ArchitectureError: the names or shapes differ. The message lists the first differences.
-    """
-    own = {name: tuple(tensor.shape) for name, tensor in learned_tensors(module).items()}
-    given = {name: np.shape(array) for name, array in arrays.items()}
-    odd = [
-        f"{name} has shape {given.get(name, 'none')}, expected {own.get(name, 'none')}"
-        for name in own | given
-        if own.get(name) != given.get(name)
-    ]
-    if odd:
-        raise ArchitectureError(
-            f"the state is from another architecture, with {len(odd)} other parameters: {'; '.join(odd[:3])}; create "
-            "the model with the settings with which it was saved"
-        )
-    _fill(module, {name: torch.as_tensor(np.array(array)) for name, array in arrays.items()})
-
-
-def learned_tensors(module: nn.Module) -> dict[str, Tensor]:
-    """Returns the tensors that a `Trainer` stores: each trainable parameter once, and the persistent buffers."""
-    saved = module.state_dict()
-    trained = {name: p.detach() for name, p in module.named_parameters() if p.requires_grad}
-    return trained | only(dict(module.named_buffers()), saved)
-
-
-def _fill(module: nn.Module, tensors: Mapping[str, Tensor]) -> None:
-    for name, tensor in learned_tensors(module).items():
-        tensor.detach().copy_(tensors[name])
-
-
 # --- private steps ----------------------------------------------------------------------------------------------------
 
 _MOST_NUMBERS, _MOST_ROWS = 2**23, 128
 """Limits on the size of one chunk of per-sample gradients, as a number of floats and as a number of rows."""
+
+_MOST_NUMBERS_ON_GPU = 2**27
+"""A CPU is fastest if a chunk stays in its cache, whereas a GPU is idle with so few rows."""
 
 
 @final
@@ -447,7 +230,8 @@ class PrivateSteps:
             return weight * call_with_weights(self._module, parameters, lambda: losses.loss(alone)).sum()
 
         row_gradients = vmap(grad(row_loss), in_dims=(None, 0), randomness="different")  # for dropout
-        chunk = max(1, min(_MOST_ROWS, _MOST_NUMBERS // sum(p.numel() for p in parameters.values())))
+        most = _MOST_NUMBERS if all(p.is_cpu for p in parameters.values()) else _MOST_NUMBERS_ON_GPU
+        chunk = max(1, min(_MOST_ROWS, most // sum(p.numel() for p in parameters.values())))
         for rows in cut(losses.rows, chunk):
             gradients = list(row_gradients(parameters, rows).values())
             finite = torch.stack([g.reshape(length(rows), -1).sum(1).isfinite() for g in gradients]).all(0)

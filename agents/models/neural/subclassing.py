@@ -9,9 +9,7 @@ from ....topology import named, require_name
 from ....topology._support.plugins import Reference, split_reference
 from ....topology._support.signatures import parameters_of
 from ..protocol import require_whole
-from .steps import (
-    SourceRows,
-)
+from .steps import SourceRows
 from .tensors import Rows, joined
 
 

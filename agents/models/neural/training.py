@@ -8,7 +8,7 @@ then hold only the attributes that did not depend on the rows in these trials.
 import math
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, suppress
 from functools import cached_property
 from typing import Any, ClassVar, final
 
@@ -18,6 +18,7 @@ from numpy.typing import NDArray
 from torch import Tensor, nn
 
 from ....games import Batch, Privacy, Space
+from ....games.model_hooks import Computation
 from ....games.model_traits import ModelTags
 from ....games.privacy import PrivacyError
 from ....topology._support.values.mappings import without
@@ -26,29 +27,24 @@ from ..encoding import Encoding
 from ..protocol import Source, State, require_at_least
 from ..sampling import PrivateMinibatches, minibatches
 from ..schedule_accounting import ScheduleAccountant, StepAccountant, dp_sgd_accountant
-from ..seeding import seeded_globals
+from ..seeding import seed_of, seeded_globals
 from .adapting.attributes import Path, Snapshot
 from .adapting.side_effects import require_no_side_channel, require_rows_apart
-from .devices import choose_device
-from .modes import TrainingMode
-from .stacks.layout import UnstackableError, layout_of
-from .stacks.stacking import Answers, run_in_stacks
-from .steps import (
-    Losses,
-    MemoryLimitError,
-    PrivateSteps,
-    RowLosses,
-    SourceRows,
-    Trainer,
-    is_out_of_memory,
-    learned_tensors,
-    use_threads,
-)
+from .stacks.layout import Layout, UnstackableError, layout_of
+from .stacks.stacking import FEWEST, Answers, run_in_stacks
+from .stacks.status import TURNED_OFF, StackStatus
+from .steps import PrivateSteps, RowLosses, SourceRows
 from .tensors import Rows, TorchStream, as_array, to_batch, torch_stream
+from .trainer.adam import Adam
+from .trainer.devices import Placement, choose_device
+from .trainer.errors import MemoryLimitError, is_out_of_memory
+from .trainer.modes import TrainingMode
+from .trainer.trainer import Losses, Trainer
+from .trainer.weights import learned_tensors, load_arrays
 
 _INTERNAL = {
     *("accountant", "_mode", "_trainer", "_private", "_query", "_requested_device", "_row_encoding"),
-    *("_stacking_key", "_untrained_values", "_harmless_paths"),
+    *("_stacking", "_settings_key", "_untrained_values", "_harmless_paths", "_pace", "_taken"),
 }
 """The attributes of `TorchModel` that are neither settings of a model nor changed by its subclass."""
 
@@ -96,6 +92,7 @@ class TorchModel[Net: nn.Module](ABC):
         seed: the seed of the initial weights.
         device: `auto`, `cpu`, `cuda`, …. `auto` selects a CUDA device if there is one.
         threads: the number of threads per CPU operation.
+        stacked: whether eight or more built-in networks may run as one stacked network.
         privacy: the differential privacy budget of the private rows; None for no privacy. With a budget, the private
             rows are used only through `PrivateSteps`, provided that `losses` only passes them on to its `RowLosses`.
             The first call of `learn` tests this on invented rows, but cannot detect every other use.
@@ -118,7 +115,7 @@ class TorchModel[Net: nn.Module](ABC):
     ...         x = torch.cat([part.rows["x"] for part in minibatch])
     ...         yield RowLosses(lambda rows: (rows["x"] - self.network["mean"]).square().sum(1) / 2, {"x": x})
     ...     def generate(self, n, rng):
-    ...         mean = self.network["mean"].detach().numpy()
+    ...         mean = self.network["mean"].detach().cpu().numpy()
     ...         return self.space.batch({"x": mean + rng.standard_normal((n, 2))})
     >>> space = Space((Variable("x", "real", (2,)),))
     >>> model = Normal(space, lambda: nn.ParameterDict({"mean": torch.zeros(2)}), steps=200, rate=0.05)
@@ -156,6 +153,7 @@ class TorchModel[Net: nn.Module](ABC):
         seed: int = 0,
         device: str = "auto",
         threads: int = 1,
+        stacked: bool = True,
         privacy: Privacy | None = None,
         plan: PrivacyPlan | None = None,
     ) -> None:
@@ -173,7 +171,6 @@ class TorchModel[Net: nn.Module](ABC):
         require_at_least(1, batch=batch, steps=steps, warmup=warmup, chunk=chunk, threads=threads)
         if not 0 < rate < math.inf:
             raise ValueError(f"rate is {rate}, expected a finite learning rate above 0")
-        use_threads(threads)
         self.space = space
         self.device, self._requested_device = choose_device(device), str(device)
         self.batch, self.chunk = batch, chunk
@@ -181,16 +178,21 @@ class TorchModel[Net: nn.Module](ABC):
         with seeded_globals(seed):
             self.network = make()
         self.network.to(self.device)
-        self._trainer = Trainer(self.network, rate, decay, restart_at)
-        self._first, self._epochs = self._trainer.state() if anew else None, epochs
+        self._mode = TrainingMode(self.network, type(self))
+        self._trainer = Trainer(self.network, Placement(self.device), self._mode, threads=threads)
+        self._trainer.adam = Adam(p for p in self.network.parameters() if p.requires_grad)
+        self._pace = rate, decay, restart_at
+        self._taken = 0
+        self._first = self._trained_state() if anew else None
+        self._epochs = epochs
+        self._stacking = StackStatus(FEWEST, None if stacked else TURNED_OFF)
         self.accountant: StepAccountant | None = None
         self._private: PrivateSteps | None = None
         self._row_encoding = Encoding()
         self._harmless_paths: set[Path] | None = None
-        self._mode = TrainingMode(self.network, type(self))
         if privacy is not None:
             self.accountant = dp_sgd_accountant(privacy, None if plan is None else plan.schedule(batch, steps))
-            with self._mode.enabled():
+            with self._mode.training():
                 self._private = PrivateSteps(self.network, parts or {"all": ("",)}, self.accountant)
             with suppress(AttributeError):  # A subclass may set attributes later. `learn` then detects the fault.
                 require_rows_apart(self, self._trial_losses, _INTERNAL)
@@ -219,12 +221,11 @@ class TorchModel[Net: nn.Module](ABC):
         Raises:
             MemoryLimitError: the device has too little memory for `chunk` rows at a time.
         """
-        use_threads(self.threads)
         stream = torch_stream(rng, self.device)
         if n == 0:
             return self.space.empty()
         try:
-            with torch.no_grad(), self._mode.seeded(stream):
+            with torch.no_grad(), self._running(stream):
                 return to_batch(self.space, self._row_encoding, self.draw(n, stream), rng)
         except Exception as error:
             if not is_out_of_memory(error):
@@ -237,7 +238,7 @@ class TorchModel[Net: nn.Module](ABC):
     @property
     def steps(self) -> int:
         """The number of gradient steps taken so far."""
-        return self._trainer.steps
+        return self._taken
 
     def planned_steps(self, moves: int) -> int | None:
         """Returns the total number of gradient steps that the model takes in a run of `moves` moves.
@@ -259,7 +260,7 @@ class TorchModel[Net: nn.Module](ABC):
             MemoryLimitError: memory ran out. The model is left unchanged.
             PrivacyError: with a privacy budget, `losses` was found to use private rows outside of DP-SGD.
         """
-        use_threads(self.threads)
+        self._stacking.has_played = True
         before = self._other_state()
         try:
             if self.accountant is not None:
@@ -287,13 +288,13 @@ class TorchModel[Net: nn.Module](ABC):
         if self._first is None:
             self._train(losses, steps, stream)
             return
-        before = self._trainer.state()  # a failed call would otherwise restore only the initial weights
+        before = self._trained_state()  # a failed call would otherwise restore only the initial weights
         self._untrained_values.undo()
-        self._trainer.load(self._first)
+        self._load_trained_state(self._first)
         try:
             self._train(losses, steps, stream)
         except Exception:
-            self._trainer.load(before)
+            self._load_trained_state(before)
             raise
 
     def get_parameters(self) -> dict[str, NDArray[Any]]:
@@ -317,7 +318,7 @@ class TorchModel[Net: nn.Module](ABC):
     def state(self) -> State:
         """Returns the state of the network, the optimiser, the changed attributes and any privacy accountant."""
         spent = {} if self.accountant is None else {"privacy": self.accountant.state()}
-        return {**self._trainer.state(), **self._other_state(), **spent}
+        return {**self._trained_state(), **self._other_state(), **spent}
 
     @final
     def load(self, state: State) -> None:
@@ -330,7 +331,7 @@ class TorchModel[Net: nn.Module](ABC):
         if ("privacy" in state) != (self.accountant is not None):
             raise PrivacyError("only one of the state and this model has privacy; use the original privacy settings")
         self._load_other_state(state)  # It comes first, because training may have created buffers.
-        self._trainer.load(state)
+        self._load_trained_state(state)
         if isinstance(self.accountant, ScheduleAccountant) and self._private is not None:
             self.accountant = self._private.accountant = self.accountant.for_state(state["privacy"])
         if self.accountant is not None:
@@ -344,20 +345,24 @@ class TorchModel[Net: nn.Module](ABC):
         steps in their next call of `learn`. Only built-in networks that implement `draw` are stacked, and only without
         a privacy budget, `epochs` and `anew`. The key of other models is None.
         """
-        if self.accountant is not None or self._stacking_key is None:
+        layout = self._stacking.layout_for("training", self._layout)
+        if layout is None:
             return None
-        return self._stacking_key, self._next_steps
+        return self._settings_key, layout.key, self._next_steps
 
     @cached_property
-    def _stacking_key(self) -> Hashable:
-        has_usual_steps = self._epochs is None and self._first is None
-        if not (self._mode.stackable and has_usual_steps and type(self).generate is TorchModel.generate):
-            return None
-        try:
-            layout = layout_of(self.network)
-        except UnstackableError:
-            return None
-        return type(self), tuple(self._plain_settings().items()), layout.key, self._trainer.pace
+    def _settings_key(self) -> Hashable:
+        return type(self), tuple(self._plain_settings().items()), self._pace
+
+    def _layout(self) -> Layout:
+        if self.accountant is not None or self._epochs is not None or self._first is not None:
+            raise UnstackableError("they have a privacy budget, or the option epochs or anew")
+        if not self._mode.stackable or type(self).generate is not TorchModel.generate:
+            raise UnstackableError("this kind of network cannot be stacked")
+        return layout_of(self.network)
+
+    def _computation(self) -> Computation | None:
+        return self._stacking.computation(self.device)
 
     def _plain_settings(self) -> dict[str, Any]:
         attributes = without(vars(self), *_INTERNAL)
@@ -374,22 +379,50 @@ class TorchModel[Net: nn.Module](ABC):
     @property
     def _next_steps(self) -> int:
         """The number of gradient steps in the next call of `learn`."""
-        return self._steps if self._trainer.steps and self._first is None else self._warmup
+        return self._steps if self._taken and self._first is None else self._warmup
 
     def _train(self, losses: Losses, steps: int, stream: torch.Generator) -> None:
-        with self._mode.enabled(), self._mode.seeded(stream):
-            self._trainer.take(losses, steps)
+        def update(k: int) -> None:
+            self._trainer.adam.step(self._rate_at(self._taken + k))
+
+        with self._trainer.undoing_failure():
+            self._trainer.descend(losses, update, steps, seed=self._seed_of(stream), taken=self._taken)
+        self._taken += steps
+
+    def _rate_at(self, step: int) -> float:
+        """Returns the learning rate; see Loshchilov & Hutter, *SGDR*, 2017, for the restart."""
+        rate, decay, restart = self._pace
+        since = step if restart is None or step < restart else step - restart
+        return rate if decay is None else rate / (1 + since / decay)
+
+    def _running(self, stream: torch.Generator | None = None) -> AbstractContextManager[None]:
+        """Prepares for calls of the network within the block; see `Trainer.running`. `stream` is not advanced."""
+        return self._trainer.running(None if stream is None else self._seed_of(stream))
+
+    def _seed_of(self, stream: torch.Generator) -> int | None:
+        """Returns a seed for the global generators, or None if the model cannot use them."""
+        return seed_of(stream.initial_seed()) if self._mode.may_be_random else None
+
+    def _trained_state(self) -> State:
+        """Returns the parameters, the number of steps and Adam's moments."""
+        arrays = {name: as_array(tensor) for name, tensor in learned_tensors(self.network).items()}
+        return {"module": arrays, "steps": self._taken, "moments": self._trainer.adam.moments()}
+
+    def _load_trained_state(self, state: State) -> None:
+        load_arrays(self.network, state["module"])
+        self._taken = int(state["steps"])
+        self._trainer.adam.load_moments(state["moments"])
 
     @cached_property
     def _untrained_values(self) -> Snapshot:
-        """The values that the trainer does not store, from before the first training or loading."""
+        """The values that `_trained_state` lacks, from before the first training or loading."""
         if self._private is not None:
             _ = self._query  # It is fixed now too, so that a restored model draws the same noise.
         ignored = {*_INTERNAL, "_first", *(f"network.{name}" for name in learned_tensors(self.network))}
         return Snapshot(self, ignored | set(vars(self)) if self._changes_only_by_gradients else ignored)
 
     def _other_state(self) -> State:
-        """Returns the parts of the state that the trainer and the accountant lack. Empty parts are left out."""
+        """Returns the parts of the state that `_trained_state` and the accountant lack. Empty parts are left out."""
         attributes = self._untrained_values.saved_changes(self._may_store)
         parts = {"attributes": attributes, "scales": self._row_encoding.state()}
         return {name: part for name, part in parts.items() if part}
@@ -411,7 +444,7 @@ class TorchModel[Net: nn.Module](ABC):
         if self._harmless_paths is None and self._mode.runs_users_code:
             self._harmless_paths = require_no_side_channel(self, self._trial_losses, _INTERNAL)
         filled = PrivateMinibatches(sources, self.batch, private.accountant.max_rate)
-        coins, stream = private.streams(filled, self._steps, rng, self.device, (self._query, self._trainer.state()))
+        coins, stream = private.streams(filled, self._steps, rng, self.device, (self._query, self._trained_state()))
         steps = private.accountant.affordable(filled.rate, self._steps)
         if steps == 0:
             return
@@ -430,7 +463,7 @@ class TorchModel[Net: nn.Module](ABC):
         settings = without(self._plain_settings(), "chunk", "device", "threads")
         layers = [(name, type(layer).__name__, layer.extra_repr()) for name, layer in self.network.named_modules()]
         implementation = next(base for base in type(self).__mro__ if not _is_empty(base))
-        return implementation.__name__, settings, layers, self._trainer.pace
+        return implementation.__name__, settings, layers, self._pace
 
     def _minibatch(
         self, sources: Sequence[Source], picks: Sequence[NDArray[np.int64]], *, expected: int = 0
@@ -458,7 +491,7 @@ class TorchModel[Net: nn.Module](ABC):
     def _trial_losses(self, rows: Batch, stream: torch.Generator) -> Iterator[RowLosses]:
         """Yields the losses of a minibatch that consists of these rows, as if they were private."""
         minibatch = self._minibatch([Source(rows, 1.0, own=True)], [np.arange(len(rows))], expected=len(rows))
-        with self._mode.enabled():
+        with self._mode.training():
             yield from self.losses(minibatch, stream)
 
 

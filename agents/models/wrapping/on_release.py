@@ -14,7 +14,7 @@ from ..protocol import GenerativeModel, Source, State, accountant_of, own_source
 
 _DELEGATED = (
     *("complete", "class_shares", "generate_classes", "label"),
-    *("_requested_device", "_recorded_loss_curve", "_fit_noise"),
+    *("_requested_device", "_recorded_loss_curve", "_computation", "_fit_noise"),
 )
 """The optional members of the generator that this model has too."""
 

@@ -167,6 +167,10 @@ def _is_estimator(value: Any) -> bool:
 
 def _model_name(model: Any) -> str:
     if _is_network(model):
+        from ....agents.models.neural.modules.contract import uncompiled
+
+        if hasattr(model, "sample"):
+            model = uncompiled(model)
         return cache_model(model, type(model).__name__)
     from sklearn.base import clone
 

@@ -37,20 +37,18 @@ def test_threads_get_the_numbers_of_their_own_seeds():
     assert global_states() == before
 
 
-@pytest.mark.parametrize(("initialised", "afterwards"), [(True, ["first", "second"]), (False, [7, 7])])
-def test_the_generators_of_all_devices_are_seeded_and_restored_if_in_use(monkeypatch, initialised, afterwards):
+def test_the_generators_of_all_devices_are_seeded_and_restored(monkeypatch):
     states = ["first", "second"]  # Two GPUs are imitated, each with its generator's state.
     devices = SimpleNamespace(
         device_count=lambda: 2, get_rng_state=states.__getitem__, set_rng_state=lambda s, k: states.__setitem__(k, s)
     )
-    devices.is_available, devices.is_initialized = lambda: True, lambda: initialised
+    devices.manual_seed = devices.manual_seed_all = lambda seed: states.__setitem__(slice(None), [seed, seed])
     monkeypatch.setattr("nashgossip.agents.models.seeding.has_accelerator", lambda: True)  # Its answer is cached.
     monkeypatch.setattr(torch.accelerator, "current_accelerator", lambda: "cuda")
     monkeypatch.setattr(torch, "get_device_module", lambda accelerator: devices)
-    monkeypatch.setattr(torch.cuda, "manual_seed_all", lambda seed: states.__setitem__(slice(None), [seed, seed]))
     with seeded_globals(7):
         assert states == [7, 7]
-    assert states == afterwards
+    assert states == ["first", "second"]
 
 
 class Drawing:

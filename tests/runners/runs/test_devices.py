@@ -9,7 +9,8 @@ import pytest
 
 torch = pytest.importorskip("torch")
 
-from nashgossip.agents.models.neural import FlowModel, devices  # noqa: E402
+from nashgossip.agents.models.neural import FlowModel  # noqa: E402
+from nashgossip.agents.models.neural.trainer import devices  # noqa: E402
 from nashgossip.games import PlayerSpec, Space, Variable  # noqa: E402
 from nashgossip.runners import load_experiment, run_experiment  # noqa: E402
 from nashgossip.runners.audits.audit import audit_run  # noqa: E402

@@ -15,8 +15,9 @@ from torch import Tensor, nn
 from .....topology._support.user_code.ownership import is_users
 from ....plugin_state import decode, encode
 from ...protocol import State
-from ..steps import ArchitectureError
+from ...seeding import seed_of
 from ..tensors import as_array
+from ..trainer.errors import ArchitectureError
 
 Path = tuple[str, ...]
 """The attribute names, keys and indices that lead from a model to a value."""
@@ -95,7 +96,7 @@ class Snapshot:
                 holder[key] = self._records[path][0]
         for path, (original, content) in self._records.items():
             if content is not None and _is_within(path, changed) and self._has_changed(path, original):
-                _fill(original, content)
+                fill(original, content)
 
     def saved_changes(self, may_store: Callable[[Path], bool] = bool) -> list[State]:
         """Returns the changes since the snapshot as plain values, at the paths that `may_store` accepts.
@@ -135,15 +136,22 @@ class Snapshot:
         for change in saved:
             path = tuple(change["path"])
             holder, key, old, _ = slots.get(path) or self._new_slot(slots, path, change["place"])
-            value = decoded(change["value"], old.device if isinstance(old, Tensor) else self._model.device)
+            value = decoded(change["value"], self._device_for(old))
             in_place = change["in_place"] or isinstance(holder, tuple)
             if in_place and _key(value) == _key(_content(old)):  # A constant may be read-only.
                 continue
             is_resized = isinstance(old, np.ndarray) and old.shape != np.shape(value)
             if isinstance(old, nn.Parameter) or (in_place and old is not None and not is_resized):
-                _fill(old, value)
+                fill(old, value)
             else:
                 holder[key] = old._make(value) if hasattr(old, "_make") else value
+
+    def _device_for(self, old: Any) -> torch.device:
+        """Returns the device of the tensors that replace a value."""
+        if isinstance(old, torch.optim.Optimizer):  # It moves its moments itself, and keeps its counts on the CPU.
+            return torch.device("cpu")
+        device: torch.device = old.device if isinstance(old, Tensor) else self._model.device
+        return device
 
     def _new_slot(self, slots: Mapping[Path, _Slot], path: Path, place: int) -> _Slot:
         holders = [vars(self._model)]
@@ -200,14 +208,39 @@ class Snapshot:
         return isinstance(value, nn.Parameter)
 
 
-def move_tensors(network: nn.Module, device: torch.device) -> None:
-    """Moves a network to a device, with the tensors in its plain attributes, which `network.to` leaves behind."""
-    network.to(device)
-    for holder, key, value, _ in _walk(_slots_of(network), (), network).values():
-        if isinstance(value, torch.optim.Optimizer) and value.state:
-            value.load_state_dict(value.state_dict())  # It moves the state to the devices of the parameters.
-        elif isinstance(value, Tensor) and _is_value(value) and not isinstance(holder, tuple):
-            holder[key] = value.to(device)
+def slots_in(network: nn.Module) -> list[_Slot]:
+    """Returns the places of all values in a network that a snapshot would see."""
+    return list(_walk(_slots_of(network), (), network).values())
+
+
+def fill(target: Any, content: Any) -> None:
+    """Changes an object in place, so that other references to it see the content too."""
+    if isinstance(target, Tensor) and target.shape == content.shape and 0 not in target.stride():
+        target.detach().copy_(content)
+    elif isinstance(target, Tensor):
+        target.data = content.to(target.device, copy=True)
+    elif isinstance(target, np.ndarray):
+        target[...] = content
+    elif isinstance(target, dict | set):
+        target.clear()
+        target.update(content)
+    elif isinstance(target, list | deque):
+        target.clear()
+        target.extend(content)
+    elif isinstance(target, np.random.Generator):
+        target.bit_generator.state = content
+    elif isinstance(target, np.random.RandomState):
+        target.set_state(content)
+    elif isinstance(target, torch.Generator):
+        _set_generator(target, content.cpu())
+    else:
+        target.load_state_dict(copy.deepcopy(content))
+    if isinstance(target, torch.optim.Optimizer):
+        # A fused optimiser pairs moments and parameters by their addresses, so they need the same memory layout.
+        for parameter, state in target.state.items():
+            for name, values in state.items():
+                if isinstance(values, Tensor) and values.ndim > 1 and values.shape == parameter.shape:
+                    state[name] = torch.empty_like(parameter, dtype=values.dtype).copy_(values)
 
 
 def encoded(value: Any) -> Any:
@@ -349,34 +382,12 @@ def _copied(value: Any) -> Any:
     return value.detach().to("cpu", copy=True) if isinstance(value, Tensor) else copy.deepcopy(_content(value))
 
 
-def _fill(target: Any, content: Any) -> None:
-    """Changes an object in place, so that other references to it see the content too."""
-    if isinstance(target, Tensor) and target.shape == content.shape and 0 not in target.stride():
-        target.detach().copy_(content)
-    elif isinstance(target, Tensor):
-        target.data = content.to(target.device, copy=True)
-    elif isinstance(target, np.ndarray):
-        target[...] = content
-    elif isinstance(target, dict | set):
-        target.clear()
-        target.update(content)
-    elif isinstance(target, list | deque):
-        target.clear()
-        target.extend(content)
-    elif isinstance(target, np.random.Generator):
-        target.bit_generator.state = content
-    elif isinstance(target, np.random.RandomState):
-        target.set_state(content)
-    elif isinstance(target, torch.Generator):
-        target.set_state(content.cpu())
+def _set_generator(generator: torch.Generator, state: Tensor) -> None:
+    """Restores a generator. That of another device uses another algorithm, so its state can only serve as a seed."""
+    if state.shape == generator.get_state().shape:
+        generator.set_state(state)
     else:
-        target.load_state_dict(copy.deepcopy(content))
-    if isinstance(target, torch.optim.Optimizer):
-        # A fused optimiser pairs moments and parameters by their addresses, so they need the same memory layout.
-        for parameter, state in target.state.items():
-            for name, values in state.items():
-                if isinstance(values, Tensor) and values.ndim > 1 and values.shape == parameter.shape:
-                    state[name] = torch.empty_like(parameter, dtype=values.dtype).copy_(values)
+        generator.manual_seed(seed_of(*state.tolist()))
 
 
 def _key(value: Any) -> Any:

@@ -3,7 +3,7 @@
 import copy
 import gc
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from functools import partial
 from types import CellType, FunctionType, ModuleType
@@ -72,6 +72,12 @@ def views_of_parameters(network: nn.Module) -> list[str]:
     memory = {id(one): one.untyped_storage().data_ptr() for one in dense}
     users = Counter(memory.values())
     return [name for name, parameter in network.named_parameters() if users[memory.get(id(parameter), 0)] > 1]
+
+
+def shares_memory(tensors: Iterable[Tensor]) -> bool:
+    """Returns whether two different tensors among these are views of the same memory."""
+    dense = {id(one): one for one in tensors if one.layout == torch.strided and one.is_cpu and one.numel()}
+    return len({one.untyped_storage().data_ptr() for one in dense.values()}) < len(dense)
 
 
 def _replace_functions(holder: Any, copied: dict[int, Any]) -> None:

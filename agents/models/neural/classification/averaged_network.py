@@ -1,11 +1,10 @@
 """Trains a network without knowing when its training ends."""
 
 from collections.abc import Sequence
-from typing import Any, final
+from typing import final
 
 import numpy as np
 import torch
-from numpy.typing import NDArray
 from torch import Tensor
 
 from ...protocol import Source, State
@@ -55,7 +54,7 @@ class AveragedNetwork:
         return {
             "learner": self.learner.state(),
             "average": copied_arrays(self._average),
-            "optimizer": [copied_arrays(self._optimizer.state.get(one, {})) for one in self._parameters],
+            "optimizer": self._optimizer.moments(),
             "steps": self.steps,
         }
 
@@ -63,20 +62,13 @@ class AveragedNetwork:
         """Restores a result of `state()`."""
         self.learner.load(state["learner"])
         self.steps = self._averaged_steps = int(state["steps"])
-        device = self._parameters[0].device
+        device = self._optimizer.parameters[0].device
         self._average = {name: torch.tensor(values, device=device) for name, values in state["average"].items()}
-        for parameter, saved in zip(self._parameters, state["optimizer"], strict=True):
-            self._optimizer.state[parameter] = {name: _beside(parameter, values) for name, values in saved.items()}
-
-    @property
-    def _parameters(self) -> list[Tensor]:
-        return list(self._optimizer.param_groups[0]["params"])
+        self._optimizer.load_moments(state["optimizer"])
 
     def _update(self, step: int) -> None:
         self.steps += 1
-        self._optimizer.param_groups[0]["lr"] = self._optimizer.defaults["lr"] * min(self.steps / _WARM_UP, 1.0)
-        self._optimizer.step()
-        self._optimizer.zero_grad()
+        self._optimizer.step(self.learner.rate * min(self.steps / _WARM_UP, 1.0))
         steps_left = self.learner.steps - 1 - step
         if steps_left % _INTERVAL == 0:
             self._update_average()
@@ -89,11 +81,3 @@ class AveragedNetwork:
                 self._average[name].lerp_(values, share)
             else:
                 self._average[name] = values.clone(memory_format=torch.contiguous_format)
-
-
-def _beside(parameter: Tensor, values: NDArray[Any]) -> Tensor:
-    """Returns a tensor with the device and the memory layout of a parameter, which the fused optimiser relies on."""
-    tensor = torch.tensor(values, device=parameter.device)
-    if not parameter.ndim or tensor.shape != parameter.shape:
-        return tensor
-    return torch.empty_like(parameter).copy_(tensor)

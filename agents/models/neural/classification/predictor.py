@@ -18,13 +18,16 @@ from .....topology._support.phrases import error_text
 from .....topology._support.values.counts import require_count
 from .....topology._support.values.mappings import only
 from ...encoding import Inputs
-from ...protocol import Array, Source, State, note_activity, took_step
+from ...protocol import Array, Source, State
 from ...sampling import allocated_indices
 from ...seeding import seeded_globals
 from ..adapting.copying import copy_network
-from ..devices import choose_device
-from ..modes import ModeSwitch, inference, running_statistics
-from .local_sgd import LocalSGD
+from ..trainer.adam import Adam
+from ..trainer.devices import Placement, choose_device
+from ..trainer.errors import LossError
+from ..trainer.local_sgd import LocalSGD
+from ..trainer.modes import ModeSwitch, inference, running_statistics
+from ..trainer.trainer import Trainer
 from .outputs import logits_in, values_in
 
 _CHUNK = 250
@@ -62,6 +65,7 @@ class TorchPredictor(ABC):
         device: `cpu`, `cuda`, or `auto` for a CUDA device if there is one.
 
     Attributes:
+        rate: the argument.
         examples: the number of examples on which one call of `learn` trains, counting repetitions.
 
     Raises:
@@ -94,11 +98,14 @@ class TorchPredictor(ABC):
         self.space = space
         self.inputs = Inputs(space, label, standardise=standardise)
         self._label = label
-        self.steps, self.examples, self._rate = steps, steps * batch, rate
+        self.steps = steps
+        self.examples = steps * batch
+        self.rate = rate
         self._weight_decay, self._label_smoothing = weight_decay, label_smoothing
         self._device = choose_device(device)
         self.network = network.to(self._device)
         self._mode = ModeSwitch(network)
+        self._trainer = Trainer(network, Placement(self._device), self._mode)
         self._fixed_scaling = False
         self._layout = torch.contiguous_format
         self._needs_two_rows = False
@@ -132,16 +139,14 @@ class TorchPredictor(ABC):
 
         def update(step: int) -> None:
             height = _cycle((step + 0.5) / self.steps)
-            optimizer.param_groups[0].update(lr=self._rate * height, betas=(0.95 - 0.1 * height, 0.999))
-            optimizer.step()
-            optimizer.zero_grad()
+            optimizer.betas = 0.95 - 0.1 * height, 0.999
+            optimizer.step(self.rate * height)
 
         self.take_steps(sources, rng, update)
 
-    def new_optimizer(self) -> torch.optim.AdamW:
-        """Returns an optimiser of the trainable parameters, at the full learning rate."""
-        fused = self._device.type in ("cpu", "cuda")
-        return torch.optim.AdamW(self._trainable(), self._rate, weight_decay=self._weight_decay, fused=fused)
+    def new_optimizer(self) -> Adam:
+        """Returns an optimiser of the trainable parameters."""
+        return Adam(self._trainable(), weight_decay=self._weight_decay)
 
     def take_steps(self, sources: Sequence[Source], rng: np.random.Generator, update: Callable[[int], None]) -> None:
         """Computes the gradients of `steps` minibatches. `update` gets the number of each step, and applies them.
@@ -151,9 +156,12 @@ class TorchPredictor(ABC):
         """
         inputs, targets, weights = self.inputs.fit(sources)
         batches = rng.permutation(allocated_indices(weights, self.examples, rng)).reshape(self.steps, -1)
-        self._train(inputs, targets, list(batches), rng, self._label_smoothing, update)
-        if not all(one.isfinite().all() for one in self._trainable()):
-            raise ValueError(f"training diverged at the learning rate {self._rate:g}; lower the option `rate`")
+        try:
+            self._train(inputs, targets, list(batches), rng, self._label_smoothing, update, may_diverge=False)
+        except LossError as error:
+            raise ValueError(
+                f"training diverged at the learning rate {self.rate:g}; lower the option `rate`"
+            ) from error
 
     def descend(
         self,
@@ -187,7 +195,7 @@ class TorchPredictor(ABC):
         )
         constants = self.constants()
         batches = np.split(positions, np.cumsum([len(batch) for batch in batches])[:-1])
-        self._train(inputs, targets, batches, rng, 0.0, lambda _: optimizer.step())
+        self._train(inputs, targets, batches, rng, 0.0, lambda _: optimizer.step(), may_diverge=True)
         if changed := _changed_buffers(self.network, constants):
             warn_caller(
                 f"training changed the buffer {min(changed)}, which is not exchanged because it stayed constant in "
@@ -265,19 +273,19 @@ class TorchPredictor(ABC):
         rng: np.random.Generator,
         label_smoothing: float,
         update: Callable[[int], None],
+        *,
+        may_diverge: bool,
     ) -> None:
-        with self._mode.training(), seeded_globals(int(rng.integers(2**63))), torch.enable_grad():
-            for step, rows in enumerate(batches):
-                took_step(step, len(batches))
-                note_activity()  # A personal model may train as long as all moves together.
-                loss = self._loss(self._outputs(inputs[rows]), targets[rows], label_smoothing)
-                loss.backward()  # type: ignore[no-untyped-call]
-                update(step)
+        def losses(step: int) -> list[Tensor]:
+            rows = batches[step]
+            return [self._loss(self._outputs(inputs[rows]), targets[rows], label_smoothing)]
+
+        self._trainer.descend(losses, update, len(batches), seed=int(rng.integers(2**63)), may_diverge=may_diverge)
 
     def _evaluate(self, batch: Batch) -> Array:
         """Returns the outputs in evaluation mode, `[n, outputs]`."""
         outputs = np.empty((len(batch), self.inputs.outputs))
-        with inference(self.network):
+        with inference(self.network), self._trainer.running():
             for start in range(0, len(batch), _CHUNK):
                 rows = slice(start, start + _CHUNK)
                 outputs[rows] = self._outputs(self.inputs.encode(batch.select(rows))).cpu().double().numpy()

@@ -32,7 +32,7 @@ from .....topology.outputs import writing_outputs
 from ...describing.description import Description, Options
 from ...protocol import Array, Source
 from ..pretrained import PretrainedError, loading, without_progress
-from ..steps import RowLosses, SourceRows, use_threads
+from ..steps import RowLosses, SourceRows
 from ..subclassing import refuse_privacy
 from ..tensors import Rows, cut, to_float64
 from ..training import TorchModel
@@ -294,14 +294,13 @@ class LanguageModel(TorchModel[nn.Module]):
 
         The texts are processed in groups of similar length to reduce padding.
         """
-        use_threads(self.threads)
         tokens = self._tokenized(texts)
         all_losses = torch.zeros((len(tokens), tokens.shape[1] - 1), device=self.device)
         by_length = (tokens != _IGNORED).sum(1).argsort(stable=True)
         size = self.chunk
         if self.device.type == "cpu":
             size = min(size, max(1, _MOST_LOGITS // (self._tokens.size * tokens.shape[1])))
-        with torch.no_grad():
+        with torch.no_grad(), self._running():
             for rows in torch.split(by_length, size):
                 losses = self._token_losses(tokens[rows])
                 all_losses[rows, : losses.shape[1]] = losses

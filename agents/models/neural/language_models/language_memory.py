@@ -12,7 +12,7 @@ import torch
 from torch import Tensor, nn
 
 from .....topology._support.machine_limits import memory_limit
-from ..steps import MemoryLimitError
+from ..trainer.errors import MemoryLimitError
 
 PROCESS_BYTES = 450_000_000
 """The memory in bytes of a process that has imported torch and transformers, and has loaded a tokenizer."""

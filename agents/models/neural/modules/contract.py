@@ -4,15 +4,16 @@ import math
 import traceback
 from collections.abc import Callable, Collection, Mapping, Sequence
 from numbers import Real
-from typing import Any
+from typing import Any, cast
 
 import torch
 from torch import Tensor, nn
 
+from .....topology._support.extras import is_instance
 from .....topology._support.phrases import error_text
 from .....topology._support.signatures import parameters_of
 from ...protocol import UnsuitableDataError
-from ..steps import is_out_of_memory
+from ..trainer.errors import is_out_of_memory
 
 
 class ContractError(UnsuitableDataError):
@@ -23,12 +24,13 @@ class ContractError(UnsuitableDataError):
 
 
 def training_method(module_class: type) -> str:
-    """Returns `train_step` or `loss`. A module that has both trains itself.
+    """Returns `train_step`, the `training_step` of a `LightningModule`, or `loss`, whichever the class has first.
 
     Raises:
-        ContractError: the class has neither, or it lacks `sample`.
+        ContractError: the class has none of them, or it lacks `sample`.
     """
-    methods = [name for name in ("train_step", "loss", "sample") if callable(getattr(module_class, name, None))]
+    names = ["train_step", *(["training_step"] if _has_lightning_step(module_class) else []), "loss", "sample"]
+    methods = [name for name in names if callable(getattr(module_class, name, None))]
     if len(methods) < 2 or "sample" not in methods:
         raise ContractError(
             f"a torch module that generates needs the method sample(n), and loss(x) or train_step(x), but "
@@ -39,7 +41,7 @@ def training_method(module_class: type) -> str:
 
 
 def is_conditional(module_class: type) -> bool:
-    """Returns whether a module takes the labels as a parameter `y`.
+    """Returns whether a module takes the labels as a parameter `y`. That of `sample` decides for Lightning.
 
     Raises:
         ContractError: see `training_method`. It is also raised if the module trains on labels, but samples without.
@@ -51,7 +53,17 @@ def is_conditional(module_class: type) -> bool:
             f"{module_class.__name__}.{method} takes the labels y, but its method sample does not, so generated rows "
             "would have none; write sample(n, y)"
         )
-    return trains
+    return samples if method == "training_step" else trains
+
+
+def uncompiled[Module](module: Module) -> Module:
+    """Returns the module inside a result of `torch.compile`, or else the argument.
+
+    That wrapper compiles only calls of itself. Its methods `loss` and `sample` are those of the inner module.
+    """
+    while is_instance(module, "torch._dynamo.eval_frame", "OptimizedModule"):
+        module = cast("Any", module)._orig_mod
+    return module
 
 
 def asks_for_tokens(module: object, options: Collection[str]) -> bool:
@@ -142,6 +154,12 @@ def require_same_parameters(module: nn.Module, before: Sequence[Tensor], *, by_i
             f"{type(module).__name__} has created parameters during training, which can be neither optimised nor "
             "stored for it; create all layers, also averaged copies, in its constructor or its first step"
         )
+
+
+def _has_lightning_step(module_class: type) -> bool:
+    """Returns whether a class derives from `LightningModule`, and replaces its `training_step`."""
+    owners = [base.__name__ for base in module_class.__mro__ if "training_step" in vars(base)]
+    return "LightningModule" in owners[1:]
 
 
 def _may_concern_values(error: Exception) -> bool:

@@ -1,7 +1,6 @@
 """A user's diffusers UNet as a plain module."""
 
 from collections.abc import Mapping
-from contextlib import nullcontext
 from functools import partial
 from typing import Any, final
 
@@ -44,11 +43,9 @@ class _Denoising(nn.Module):
         return (self._predict(examples["noisy"], examples["times"], y) - examples["goal"]).square().mean()
 
     def _sample(self, n: int, y: Tensor | None) -> Tensor:
-        noise = torch.randn(n, *self._shape)
-        stream = _stream(noise.device)
-        # Schedulers pass their tables to NumPy, so these must not be created on the player's device.
-        with nullcontext() if noise.is_cpu else torch.device("cpu"):
-            x = denoised(self._scheduler, partial(self._predict, y=y), noise, self._inference_steps, stream)
+        noise = torch.randn(n, *self._shape, device=self.unet.device)
+        predict = partial(self._predict, y=y)
+        x = denoised(self._scheduler, predict, noise, self._inference_steps, _stream(noise.device))
         return (x + 1) / 2
 
     def _predict(self, noisy: Tensor, times: Tensor, y: Tensor | None) -> Tensor:

@@ -60,7 +60,8 @@ class FlowMatching(nn.Module):
     column is therefore calibrated to its running mean and variance in each group.
 
     This is a plain module, which depends on torch alone. The kind `flow-matching` trains it with the `rate` 0.003, and
-    derives `clusters` from the number of rows.
+    derives `clusters` from the number of rows. Its squared errors would ignore images whose range is set by a few
+    outliers, so it asks `ModuleModel` to compress these, and to replace isolated saturated pixels.
 
     Arguments:
         shape: `(channels, height, width)` or more axes for values between 0 and 1, or `(d,)` for standardised vectors.
@@ -84,6 +85,7 @@ class FlowMatching(nn.Module):
     row_sums: Tensor
     code_sums: Tensor
     residual: Tensor
+    _tames_outliers = True
 
     def __init__(
         self,

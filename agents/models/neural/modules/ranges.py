@@ -25,59 +25,7 @@ _LEAST_BACKGROUND = 0.1
 """The least share of an image's lines that its background covers."""
 
 _SAMPLED_ROWS = 200
-"""The number of rows in which that share and the bulk are measured."""
-
-_TAIL = 0.03
-"""The share of an array's values at each end that may be outliers, such as saturated pixels."""
-
-_BEND = 0.5
-"""The distance from the bulk, relative to its width, at which outliers begin to be compressed."""
-
-_FAR = 4
-"""The distance from the centre of the bulk, relative to its width, from which a pixel may be saturated."""
-
-
-class Bulk(NamedTuple):
-    """The interval that holds most values of an array. Those outside it are compressed logarithmically."""
-
-    low: float
-    high: float
-
-    @staticmethod
-    def of(values: NDArray[Any]) -> Bulk | None:
-        """Returns the bulk of values, `[n, *shape]`, if outliers would squeeze it into a small part of their range."""
-        low, high = np.quantile(values[:: math.ceil(len(values) / _SAMPLED_ROWS)].astype(float), [_TAIL, 1 - _TAIL])
-        whole = float(values.max()) - float(values.min())
-        return Bulk(float(low), float(high)) if 0 < high - low < _NARROW * whole else None
-
-    def compressed(self, values: NDArray[Any]) -> NDArray[Any]:
-        """Returns the values, `[n, *shape]`, without isolated saturated pixels, and with other outliers compressed."""
-        return self._with_excess(self._without_saturated(values), np.log1p)
-
-    def restored(self, values: NDArray[Any]) -> NDArray[Any]:
-        """Undoes the compression of outliers."""
-        return self._with_excess(values, np.expm1)
-
-    def _without_saturated(self, values: NDArray[Any]) -> NDArray[Any]:
-        """Replaces each far extreme value that has at most one such neighbour by the median around it.
-
-        A network cannot predict where these pixels are, and would spread their variance over all others.
-        """
-        from scipy import ndimage
-
-        is_far = np.abs(values - (self.low + self.high) / 2) > _FAR * (self.high - self.low)
-        is_saturated = is_far & ((values == values.max()) | (values == values.min()))
-        window = (1, *(3 if size > _FEW_SLICES else 1 for size in values.shape[1:]))
-        is_isolated = is_saturated & (ndimage.convolve(is_far.astype(int), np.ones(window, int), mode="constant") <= 2)
-        if not is_isolated.any():
-            return values
-        return np.where(is_isolated, ndimage.median_filter(values, window, mode="mirror"), values)
-
-    def _with_excess(self, values: NDArray[Any], function: np.ufunc) -> NDArray[Any]:
-        unit = _BEND * (self.high - self.low)
-        inside = values.astype(float).clip(self.low, self.high)
-        excess = values - inside
-        return np.asarray(inside + np.sign(excess) * unit * function(np.abs(excess) / unit))
+"""The number of rows in which that share is measured."""
 
 
 class ArrayRange(NamedTuple):
@@ -95,11 +43,12 @@ class ArrayRange(NamedTuple):
     width: Any = None
 
 
-def fitted_range(before: ArrayRange, values: NDArray[Any], sizes: Sequence[int]) -> ArrayRange:
+def fitted_range(before: ArrayRange, values: NDArray[Any], sizes: Sequence[int], own: Sequence[bool]) -> ArrayRange:
     """Returns the range for the training rows of a move, `[n, *shape]`, which come from sources with these `sizes`.
 
-    Pixels keep the range 0 to 1 as long as each source fits it. Other values get the range that they span. Channels in
-    different units get separate ranges, and keep them in later moves.
+    Pixels keep the range 0 to 1 as long as each source fits it. Only received rows, which are not `own`, may leave it
+    by a generator's noise. Other values get the range that they span. Channels in different units get separate ranges,
+    and keep them in later moves.
     """
     is_pixels, axis = before.is_pixels, before.axis
     if is_pixels is None:
@@ -108,25 +57,28 @@ def fitted_range(before: ArrayRange, values: NDArray[Any], sizes: Sequence[int])
     if values.ndim == 2 and not is_pixels:
         return ArrayRange(is_pixels)
     if axis is None:
-        if is_pixels and all(map(_fits_pixels, np.split(values, np.cumsum(sizes)[:-1]))):
+        if is_pixels and all(map(_fits_pixels, np.split(values, np.cumsum(sizes)[:-1]), own, strict=True)):
             return ArrayRange(is_pixels, None, 0.0, 1.0)
         axis = _channel_axis(values, _NARROW)
     if axis is None:
-        return ArrayRange(is_pixels, None, *map(float, by_range(values)))
+        low, high = float(values.min()), float(values.max())
+        return ArrayRange(is_pixels, None, *((0.0, 1.0) if look_like_pixels(values) else (low, high - low or 1.0)))
     low, high = _slice_ranges(values.min(axis=0), values.max(axis=0), axis)
     slices = np.indices(values.shape[1:])[axis].ravel()
     return ArrayRange(is_pixels, axis, low[slices], (high - low)[slices])
 
 
 def look_like_pixels(values: NDArray[Any]) -> bool:
-    """Returns whether values, `[n, *shape]`, fill the range 0 to 1. Those of a vector must not leave it at all."""
-    is_inside = values.min() >= 0 and values.max() <= 1
-    return bool(by_range(values) == (0.0, 1.0) and (values.ndim > 2 or is_inside))
+    """Returns whether values, `[n, *shape]`, fill the range 0 to 1, and do not leave it."""
+    return bool(by_range(values) == (0.0, 1.0) and values.min() >= 0 and values.max() <= 1)
 
 
-def _fits_pixels(values: NDArray[Any]) -> bool:
-    """Returns whether the rows of one source leave the range 0 to 1 by no more than a generator's noise."""
-    if len(values) == 1 or (values.min() >= 0 and values.max() <= 1):  # A single row does not show a range.
+def _fits_pixels(values: NDArray[Any], is_own: bool) -> bool:
+    """Returns whether the rows of one source stay in the range 0 to 1, apart from the noise of received ones."""
+    is_inside = bool(values.min() >= 0 and values.max() <= 1)
+    if is_inside or is_own:
+        return is_inside
+    if len(values) == 1:  # A single row does not show a range.
         return True
     chance = 1 / math.sqrt(len(values))
     excess = np.sqrt(np.square(values - values.clip(0, 1)).mean(axis=0))

@@ -1,6 +1,6 @@
 """Converts rows to the one array on which a plain torch module trains, and its samples back to rows."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
 from itertools import accumulate, pairwise
 from typing import Any, final
 
@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....games import Batch, Space, Variable
+from .....games.exchange.moments import Extent
 from .....games.variables.variable import is_text, with_integers
 from .....topology._support.ignored import warn_caller
 from ...encoding import (
@@ -19,14 +20,18 @@ from ...encoding import (
     number_columns,
     one_hot_columns,
     one_hot_width,
+    standard_scale,
     standardising,
 )
-from ...protocol import Array, State, UnsuitableDataError
+from ...protocol import Array, Source, State, UnsuitableDataError
 from .contract import ContractError
-from .ranges import ArrayRange, Bulk, fitted_range
+from .outliers import Bulk
+from .ranges import ArrayRange, fitted_range
 
 _MOST_CLIPPED = 0.2
 """The share of pixels below −0.5 or above 1.5 from which samples seem to have another scale."""
+
+_TAMED = "flow-matching compressed the outliers of the images, and replaced isolated saturated pixels"
 
 _MARGIN = 0.25
 """How far further rows may leave the span of the encoded rows before they need a new scale, relative to that span."""
@@ -36,12 +41,15 @@ _MARGIN = 0.25
 class RowArray:
     """Encodes all variables but the label as one array.
 
-    A single array with several axes, or a vector of pixels, gets values between 0 and 1; see `fitted_range` and `Bulk`.
+    A single array with several axes, or a vector of pixels, gets values between 0 and 1; see `fitted_range`.
     An image gets the shape `[channels, height, width]`. Other rows form a matrix, in which numbers are standardised,
     bits are 0 or 1, and categories are one-hot. Samples of an array stay in its range, also as a part of the matrix.
 
     The scale follows the training rows. That of the first rows would not do, because under label skew a column can be
     almost constant at one player.
+
+    Arguments:
+        tames_outliers: whether the outliers of an image are compressed or replaced; see `Bulk`.
 
     Attributes:
         shape: the shape of one encoded row.
@@ -52,8 +60,10 @@ class RowArray:
         UnsuitableDataError: the space has only the label.
     """
 
-    def __init__(self, space: Space, label: str | None) -> None:
+    def __init__(self, space: Space, label: str | None, *, tames_outliers: bool = False) -> None:
         self._space = space
+        self._tames_outliers = tames_outliers
+        self._is_fixed = False
         self._variables = [v for v in space if v.name != label]
         if not self._variables:
             raise UnsuitableDataError(f"a module needs a variable beside the label {label!r}; check data.label")
@@ -68,25 +78,43 @@ class RowArray:
         ends = accumulate(map(one_hot_width, self._variables), initial=0)
         self._columns = [slice(*pair) for pair in pairwise(ends)]
 
-    def fit(self, rows: Batch, weights: Array, sizes: Sequence[int]) -> NDArray[np.float32]:
-        """Sets the scale from the training rows and their weights, `[n]`, and returns the encoded rows.
+    @property
+    def note(self) -> str | None:
+        """A sentence on what changes the rows beside their scale, or None."""
+        return None if self._bulk is None else _TAMED
 
-        `sizes` holds the number of rows from each source.
-        """
-        if len(self.shape) > 1:
-            self._bulk = Bulk.of(rows[self._variables[0].name])
-        self.ranges = {name: fitted_range(old, self._array(rows, name), sizes) for name, old in self.ranges.items()}
+    def fit(self, rows: Batch, weights: Array, sources: Sequence[Source]) -> NDArray[np.float32]:
+        """Sets the scale from the rows of the sources and their weights, `[n]`, and returns the encoded rows."""
+        if self._is_fixed:
+            return self.encode(rows)
+        is_tamed = self._tames_outliers and len(self.shape) > 1
+        self._bulk = Bulk.of(rows[self._variables[0].name]) if is_tamed else None
+        sizes = [len(source.batch) for source in sources]
+        own = [source.own for source in sources]
+        self.ranges = {
+            name: fitted_range(old, self._array(rows, name), sizes, own) for name, old in self.ranges.items()
+        }
         values = self._matrix(rows)
-        if self._is_image:
-            (only,) = self.ranges.values()
-            self._shift, self._scale = only.low, only.width
-        else:
-            numbers = number_columns(self._variables)
-            mean, deviation = standardising(values, weights)
-            self._shift, self._scale = np.where(numbers, mean, 0.0), np.where(numbers, deviation, 1.0)
+        self._set_scale(lambda: standardising(values, weights))
         scaled = self._scaled(values)
         self._span = [float(scaled.min()), float(scaled.max())]
+        if self._is_image:
+            self._span = [min(self._span[0], 0.0), max(self._span[1], 1.0)]
         return self._shaped(scaled)
+
+    def fix(self, extents: Mapping[str, Extent]) -> None:
+        """Sets the scale for good from the extents of all players' rows. Players that average parameters need that."""
+        self._is_fixed = True
+        for name in self.ranges.keys() & extents.keys():
+            ends = np.stack([extents[name].low, extents[name].high]).reshape(2, *self._space[name].shape)
+            self.ranges[name] = fitted_range(ArrayRange(), ends, [2], [True])
+        means, variances = [], []
+        for v in self._variables:
+            is_known = v.name in extents
+            means.append(extents[v.name].moments.mean if is_known else np.zeros(one_hot_width(v)))
+            variances.append(extents[v.name].moments.variance if is_known else np.ones(one_hot_width(v)))
+        mean = np.concatenate(means)
+        self._set_scale(lambda: (mean, standard_scale(mean, np.concatenate(variances))))
 
     def encode(self, rows: Batch) -> NDArray[np.float32]:
         """Returns the rows on the present scale."""
@@ -96,8 +124,10 @@ class RowArray:
         """Returns the rows on the present scale, or None if they lie far outside those that have set it."""
         scaled = self._scaled(self._matrix(rows))
         low, high = self._span
-        margin = _MARGIN * (high - low)
-        return self._shaped(scaled) if low - margin <= scaled.min() and scaled.max() <= high + margin else None
+        # Values beyond the range of an image would be clipped.
+        margin = 0.0 if self._is_image else _MARGIN * (high - low)
+        is_near = low - margin <= scaled.min() and scaled.max() <= high + margin
+        return self._shaped(scaled) if is_near or self._is_fixed else None
 
     def decode(self, samples: NDArray[Any], labels: dict[str, Any]) -> Batch:
         """Returns valid rows, given samples `[n, *shape]` and, by its name, their label if the space has one.
@@ -144,6 +174,16 @@ class RowArray:
     def _is_image(self) -> bool:
         return len(self.shape) > 1 or (self.is_array and bool(self.ranges[self._variables[0].name].is_pixels))
 
+    def _set_scale(self, moments: Callable[[], tuple[Array, Array]]) -> None:
+        """Takes the range of an image, or else the mean and the standard deviation of each column from `moments`."""
+        if self._is_image:
+            (only,) = self.ranges.values()
+            self._shift, self._scale = only.low, only.width
+        else:
+            numbers = number_columns(self._variables)
+            mean, deviation = moments()
+            self._shift, self._scale = np.where(numbers, mean, 0.0), np.where(numbers, deviation, 1.0)
+
     def _array(self, rows: Batch, name: str) -> NDArray[Any]:
         return rows[name] if self._bulk is None else self._bulk.compressed(rows[name])
 
@@ -185,6 +225,8 @@ class TokenArray:
         ContractError: the variables beside the label are not one sequence of categories.
     """
 
+    note = None
+
     def __init__(self, space: Space, label: str | None) -> None:
         variables = [v for v in space if v.name != label]
         if [(v.kind, len(v.shape)) for v in variables] != [("categorical", 1)]:
@@ -202,6 +244,9 @@ class TokenArray:
         return rows[self._variable.name]
 
     fit = encode_if_near = encode
+
+    def fix(self, extents: Mapping[str, Extent]) -> None:
+        """Does nothing, because there is no scale."""
 
     def decode(self, samples: NDArray[Any], labels: dict[str, Any]) -> Batch:
         """Returns the rows of generated tokens. The batch rejects values that are no tokens."""

@@ -73,7 +73,7 @@ def structure_of(network: nn.Module) -> tuple[list[object], list[Tensor]]:
     for part in parts:
         attributes = vars(part)
         if any(attributes[name] for name in _HOOKS):
-            raise UnstackableError(f"a {type(part).__name__} has hooks")
+            raise UnstackableError(f"a layer of the type {type(part).__name__} has hooks")
         structure.append(id(type(part)))
         structure += [(name, numbers.get(id(child))) for name, child in part._modules.items()]
         own = {name: value for name, value in attributes.items() if name not in _OF_EVERY_MODULE}

@@ -8,8 +8,8 @@ import torch
 from torch import Tensor, nn
 from torch.func import vmap
 
-from ..modules.adam import Adam
 from ..tensors import Rows, StackedStreams
+from ..trainer.adam import EPS, Adam
 from .layout import Layout, UnstackableError, structure_of, with_tensors
 
 type Work[Result] = Callable[[nn.Module, Sequence[Rows], StackedStreams], Result]
@@ -75,14 +75,14 @@ class Stack:
             network = with_tensors(self._network, [own[0] for own in self._tensors], weights)
             result = work(network, rows, StackedStreams(streams, player))
             structure, tensors = structure_of(network)
-            if structure != self._structure or not all(map(is_, tensors, weights)):
-                raise UnstackableError("its code changes its attributes")
+            if structure != self._structure or not all(map(is_, tensors, weights, strict=True)):
+                raise UnstackableError("their code changes an attribute")
             return result
 
         versions = [one._version for one in weights]
         results: Result = vmap(compute_one)(weights, rows, torch.arange(len(streams), device=streams[0].device))
         if versions != [one._version for one in weights]:
-            raise UnstackableError("its code changes its tensors")
+            raise UnstackableError("their code changes a tensor")
         return results
 
     @torch.no_grad()
@@ -98,7 +98,7 @@ class Stack:
 
         Source: Kingma & Ba, *Adam: A Method for Stochastic Optimization*, 2015, algorithm 1.
         """
-        (first, second), eps = (self._optimizers[0].param_groups[0][name] for name in ("betas", "eps"))
+        first, second = self._optimizers[0].betas
         everyone = len(chosen) == len(self._streams)
         at: Any = slice(None) if everyone else torch.as_tensor(chosen, device="cpu")
         scales: list[tuple[Tensor, Tensor, Tensor]] = []  # usually one, as step counts rarely differ
@@ -115,7 +115,7 @@ class Stack:
             size, root = (scale.reshape(shape) for scale in scales[-1][1:])
             mean = slot["exp_avg"][at].lerp_(grad, 1 - first)
             square = slot["exp_avg_sq"][at].mul_(second).addcmul_(grad, grad, value=1 - second)
-            own = p[at].addcdiv_(mean * size, square.sqrt().div_(root).add_(eps), value=-1)
+            own = p[at].addcdiv_(mean * size, square.sqrt().div_(root).add_(EPS), value=-1)
             if not everyone:  # these are copies
                 slot["exp_avg"][at], slot["exp_avg_sq"][at], p[at] = mean, square, own
             p.grad = None
@@ -127,7 +127,7 @@ class Stack:
     def require_constants(self) -> None:
         """Raises `UnstackableError` if a tensor that is not trained has changed. Its version need not show that."""
         if not all(torch.equal(now, before) for now, before in self._constants):
-            raise UnstackableError("its code changes its tensors")
+            raise UnstackableError("their code changes a tensor")
 
     @torch.no_grad()
     def write(self) -> None:
@@ -137,18 +137,14 @@ class Stack:
             torch._foreach_copy_(parameters, self.weights[k].unbind())
             if not stacked["step"].any():  # The loss does not depend on this parameter.
                 continue
-            states = [optimizer.state[p] for optimizer, p in zip(self._optimizers, parameters, strict=True)]
+            states = [optimizer.state_of(p) for optimizer, p in zip(self._optimizers, parameters, strict=True)]
             for key, values in stacked.items():
-                if all(key in state for state in states):
-                    torch._foreach_copy_([state[key] for state in states], values.unbind())
-                else:
-                    for state, own in zip(states, values.unbind(), strict=True):
-                        state[key] = own.clone()
+                torch._foreach_copy_([state[key] for state in states], values.to(parameters[0].device).unbind())
 
     def _stacked_state(self, parameters: Sequence[Tensor]) -> dict[str, Tensor]:
-        """Returns Adam's step counts and moments of a parameter, which are zeros before its first step."""
-        zeros = torch.zeros_like(parameters[0])
-        new = {"step": torch.zeros(()), "exp_avg": zeros, "exp_avg_sq": zeros}
+        """Returns Adam's step counts and moments of a parameter. The counts are on the CPU, where they are read."""
+        new = Adam(()).state_of(parameters[0])
         pairs = zip(self._optimizers, parameters, strict=True)
-        states = [optimizer.state.get(own) or new for optimizer, own in pairs]
-        return {key: torch.stack([state[key] for state in states]) for key in new}
+        states = [optimizer.state.get(own, new) for optimizer, own in pairs]
+        stacked = {key: torch.stack([state[key] for state in states]) for key in new}
+        return stacked | {"step": stacked["step"].cpu()}

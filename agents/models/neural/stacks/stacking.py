@@ -14,12 +14,13 @@ from torch import Tensor, nn
 from .....topology._support.machine_limits import usable_cpus
 from ...protocol import Source
 from ...sampling import minibatches
-from ..steps import LossError, SourceRows, use_threads
+from ..steps import SourceRows
 from ..tensors import Rows, TorchStream, joined, length, to_batch, torch_stream
-from .layout import layout_of
+from ..trainer.errors import LossError
+from .layout import Layout
 from .stack import Stack
 
-_LEAST = 8
+FEWEST = 8
 """The smallest number of networks for which stacking is faster than separate calls."""
 
 
@@ -50,14 +51,15 @@ class _Part(NamedTuple):
 
 def run_in_stacks(method: str, models: Sequence[_Model], requests: _Requests) -> Answers:
     """Divides models of one kind into stacks, and runs these. The result is as for `run_stacked`."""
-    if len(models) < _LEAST:
+    if len(models) < FEWEST:
         return [None] * len(models)
     # Stacks run in parallel with one thread each, as threads that share an operation wait for the slowest.
     workers = usable_cpus() if models[0].device.type == "cpu" else 1
     size = min(_STACKED, -(-len(models) // workers))
     begins = range(0, len(models), size)
     with ThreadPoolExecutor(workers) as pool:
-        parts = pool.map(lambda k: run_stacked(method, models[k : k + size], requests[k : k + size]), begins)
+        each = map if workers == 1 else pool.map  # A GPU needs the global generators, which this thread may hold.
+        parts = each(lambda k: run_stacked(method, models[k : k + size], requests[k : k + size]), begins)
         return [answer for answers in parts for answer in answers]
 
 
@@ -68,12 +70,14 @@ def run_stacked(method: str, models: Sequence[_Model], requests: _Requests) -> A
     model, and the models must be called separately.
     """
     before = [rng.bit_generator.state for _, rng in requests]
-    use_threads(1)
     try:
-        return _learn_stacked(models, requests) if method == "learn" else _generate_stacked(models, requests)
-    except Exception:  # each model is then called separately, and reports its own error
-        for (_, rng), state in zip(requests, before, strict=True):
+        with models[0]._running():
+            return _learn_stacked(models, requests) if method == "learn" else _generate_stacked(models, requests)
+    except Exception as error:  # Each model is then called separately, and reports an error that is its own.
+        for model, (_, rng), state in zip(models, requests, before, strict=True):
             rng.bit_generator.state = state
+            if not isinstance(error, LossError):
+                model._stacking.exclude("training", error)
         return [None] * len(models)
 
 
@@ -83,15 +87,14 @@ def _learn_stacked(models: Sequence[_Model], requests: _Requests) -> Answers:
     Only tensors of the same shape can be stacked. Each step is therefore taken in groups of players whose minibatches
     have equal numbers of private and received rows over the same variables.
     """
-    first, trainers = models[0], [model._trainer for model in models]
+    first = models[0]
     steps = first._next_steps
     for model, (sources, _) in zip(models, requests, strict=True):
         model._row_encoding.fit(sources)
     streams = [torch_stream(rng, first.device) for _, rng in requests]
     picks = [list(minibatches(sources, first.batch, steps, rng)) for sources, rng in requests]
-    layouts = [layout_of(model.network) for model in models]
-    with first._mode.enabled():
-        stack = Stack(first.network, layouts, streams, [trainer.optimizer for trainer in trainers])
+    with first._mode.training():
+        stack = Stack(first.network, _layouts(models), streams, [model._trainer.adam for model in models])
     total = torch.zeros((), device=first.device)
     for k in range(steps):
         groups: dict[tuple[_Part, ...], dict[int, list[Rows]]] = {}
@@ -104,13 +107,18 @@ def _learn_stacked(models: Sequence[_Model], requests: _Requests) -> Answers:
             loss = stack.compute(partial(_loss, first, kinds), rows, players).sum()
             loss.backward()  # type: ignore[no-untyped-call]
             total += loss.detach()
-            stack.step([trainers[p].rate_at(trainers[p].steps + k) for p in players], players)
+            stack.step([models[p]._rate_at(models[p]._taken + k) for p in players], players)
     if not (bool(total.isfinite()) and stack.is_finite()):
         raise LossError("the loss of a player is not finite")
     stack.write()
-    for trainer in trainers:
-        trainer.steps += steps
+    for model in models:
+        model._taken += steps
+        model._stacking.has_played = model._stacking.was_stacked = True
     return [(None,)] * len(models)
+
+
+def _layouts(models: Sequence[_Model]) -> list[Layout]:
+    return [model._stacking.layout_for("training", model._layout) for model in models]
 
 
 def _parts(model: _Model, sources: Sequence[Source], picks: Sequence[NDArray[np.int64]]) -> dict[_Part, Rows]:
@@ -160,7 +168,7 @@ def _generate_stacked(models: Sequence[_Model], requests: _Requests) -> Answers:
     if n == 0 or any(asked != n for asked, _ in requests):
         return [None] * len(models)
     streams = [torch_stream(rng, first.device) for _, rng in requests]
-    stack = Stack(first.network, [layout_of(model.network) for model in models], streams)
+    stack = Stack(first.network, _layouts(models), streams)
     with torch.no_grad():
         drawn = stack.compute(lambda network, _, stream: _with_network(first, network).draw(n, stream), [])
     answers: Answers = []

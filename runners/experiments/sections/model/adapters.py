@@ -85,9 +85,10 @@ def module_factory(module: Any, given: Collection[str] = (), /, **defaults: Any)
     Raises:
         ValueError: the module lacks a method.
     """
-    from .....agents.models.neural.modules.contract import asks_for_tokens, is_conditional
+    from .....agents.models.neural.modules.contract import asks_for_tokens, is_conditional, uncompiled
     from .....agents.models.neural.modules.model import ModuleModel
 
+    module = uncompiled(module)
     is_class = isinstance(module, type)
     takes_label = is_conditional(module if is_class else type(module))
     description = ModuleModel._model_description

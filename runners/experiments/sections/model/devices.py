@@ -71,7 +71,7 @@ def idle_gpu_notes(devices: set[str]) -> list[str]:
     """Returns a list with a note if this machine has a GPU that is not among the `devices` that the models use."""
     if not devices or find_spec("torch") is None:
         return []
-    from .....agents.models.neural.devices import unsupported_gpus, usable_gpus
+    from .....agents.models.neural.trainer.devices import unsupported_gpus, usable_gpus
 
     if unsupported_gpus():
         return ["the GPUs of this machine stay idle, because torch was built without CUDA; install a CUDA build"]
@@ -85,6 +85,6 @@ def _absent(devices: Iterable[str]) -> list[str]:
     named = sorted(filter(is_accelerator, devices))
     if not named or find_spec("torch") is None:
         return []
-    from .....agents.models.neural.devices import is_present
+    from .....agents.models.neural.trainer.devices import is_present
 
     return [device for device in named if not is_present(device)]

@@ -9,7 +9,7 @@ from torch import nn
 
 from nashgossip.agents import ConformanceError, Source, check_model
 from nashgossip.agents.models.neural import HVAE, Fast, TorchModel
-from nashgossip.agents.models.neural.modes import TrainingMode
+from nashgossip.agents.models.neural.trainer.modes import TrainingMode
 from nashgossip.games import Privacy, Space, Variable
 
 SPACE = Space((Variable("label", "categorical", (), categories=2), Variable("x", "binary", (4, 4))))

@@ -11,9 +11,8 @@ from torch import nn
 
 from nashgossip.agents import Source
 from nashgossip.agents.models import PrivacyPlan
-from nashgossip.agents.models.neural import DependencyNetwork, FlowModel
+from nashgossip.agents.models.neural import DependencyNetwork, FlowModel, LossError
 from nashgossip.agents.models.neural.conditionals import FastConditionals
-from nashgossip.agents.models.neural.steps import LossError
 from nashgossip.agents.models.sampling import PrivateMinibatches
 from nashgossip.games import Batch, Privacy, Space, Variable
 from nashgossip.games.privacy import PrivacyError

@@ -186,7 +186,7 @@ class LateLayer(nn.Module):
 def test_a_layer_of_the_first_step_is_trained_and_a_later_one_is_refused():
     model = ModuleModel(IMAGES, LateLayer, steps=3)
     model.learn([Source(IMAGES.batch({"x": np.ones((4, 8, 8))}), 1.0)], rng())
-    assert model._optimizer.state[model.network.late.weight]["step"] == 3
+    assert model._placed.instance.trainer.adam.state[model.network.late.weight]["step"] == 3
     assert (model.network.count, model.network.centre) == (3, 1.0)
     with pytest.raises(ValueError, match="created parameters during training"):
         ModuleModel(IMAGES, LateLayer, options={"created_at": 2}, steps=3).learn(images(), rng())

@@ -4,6 +4,7 @@ import numpy as np
 import pytest
 from sklearn.datasets import load_digits
 
+from nashgossip.agents import Source
 from nashgossip.agents.models.neural.modules.rows import RowArray
 from nashgossip.games import Batch, Space, Variable
 
@@ -19,13 +20,14 @@ def uniform(*shape):
     return np.random.default_rng(1).random((N, *shape))
 
 
-def fitted(*moves):
-    """Returns the encoder, the rows of the last move and their encoding. A move is a list of arrays, one per source."""
+def fitted(*moves, tames_outliers=False):
+    """Returns the encoder, the rows of the last move and their encoding. A move lists the private array first."""
     space = Space((Variable("x", "real", moves[0][0].shape[1:]),))
-    encoder = RowArray(space, None)
+    encoder = RowArray(space, None, tames_outliers=tames_outliers)
     for sources in moves:
-        rows = Batch.concatenate([space.batch({"x": values}) for values in sources])
-        encoded = encoder.fit(rows, np.ones(len(rows)), list(map(len, sources)))
+        batches = [space.batch({"x": values}) for values in sources]
+        rows = Batch.concatenate(batches)
+        encoded = encoder.fit(rows, np.ones(len(rows)), [Source(one, 1.0, one is batches[0]) for one in batches])
     return encoder, rows["x"], encoded
 
 
@@ -104,7 +106,8 @@ def test_a_neighbour_beyond_0_and_1_widens_the_range(shape, mean, deviation):
 def test_pixels_beside_an_amount_stay_in_their_range(pixels, white):
     space = Space((Variable("x", "real", pixels.shape[1:]), Variable("amount", "real")))
     encoder, restored = RowArray(space, None), RowArray(space, None)
-    encoder.fit(space.batch({"x": pixels, "amount": uniform()}), np.ones(N), [N])
+    rows = space.batch({"x": pixels, "amount": uniform()})
+    encoder.fit(rows, np.ones(N), [Source(rows, 1.0, own=True)])
     restored.load(encoder.state())
     rows = restored.decode(3 * normal(65), {})
     assert (rows["x"].min(), rows["x"].max()) == (0, white)
@@ -113,15 +116,55 @@ def test_pixels_beside_an_amount_stay_in_their_range(pixels, white):
 
 @pytest.mark.parametrize("unit", [1.0, 1 / 65535])
 @pytest.mark.parametrize("outlier", [65535, -32768])
-def test_isolated_saturated_pixels_are_filled_in_and_a_bright_spot_is_kept(outlier, unit):
+def test_flow_matching_gets_isolated_saturated_pixels_filled_in_and_keeps_a_bright_spot(outlier, unit):
     scans = 150 * DIGITS + 200 + 20 * normal(8, 8)
     is_saturated = uniform(8, 8) < 0.002
     is_saturated[0] = False
     scans[0, 3:5, 3:5] = outlier
-    encoder, rows, encoded = fitted([unit * np.where(is_saturated, outlier, scans)])
+    encoder, rows, encoded = fitted([unit * np.where(is_saturated, outlier, scans)], tames_outliers=True)
     assert np.ptp(encoded[1:]) > 1 / 3
     restored = RowArray(Space((Variable("x", "real", (8, 8)),)), None)
     restored.load(encoder.state())
     decoded = restored.decode(encoded, {})["x"]
     np.testing.assert_allclose(decoded[~is_saturated], rows[~is_saturated], rtol=1e-4, atol=0.01 * unit)
     assert np.abs(decoded[is_saturated]).max() <= unit * scans[1:].max()
+
+
+def with_bright_pixels(places):
+    images = 20 * uniform(8, 8)
+    images[np.arange(N), *places] = 230
+    return images
+
+
+EXACT = {
+    "a bright pixel at one place": with_bright_pixels((2, 2)),
+    "a bright pixel at any place": with_bright_pixels(np.random.default_rng(2).integers(8, size=(2, N))),
+    "saturated pixels": np.where(uniform(8, 8) < 0.002, 65535, 150 * DIGITS + 200),
+    "pixels that overshoot a little": 1.1 * uniform(8, 8) - 0.05,
+    "a single image that overshoots": 1.05 * uniform(8, 8)[:1],
+}
+
+
+@pytest.mark.parametrize("name", EXACT)
+def test_a_module_gets_its_private_images_up_to_an_affine_map(name):
+    encoder, values, encoded = fitted([EXACT[name]])
+    assert encoded.ravel() == pytest.approx((values.ravel() - values.min()) / np.ptp(values), abs=1e-6)
+    assert encoder.note is None
+
+
+def test_later_private_images_are_not_clipped_either():
+    _, values, encoded = fitted([uniform(8, 8)], [1.1 * uniform(8, 8)])
+    assert encoded.ravel() == pytest.approx((values.ravel() - values.min()) / np.ptp(values), abs=1e-6)
+
+
+def test_a_short_move_clips_no_image_that_leaves_the_range():
+    encoder, values, _ = fitted([200 * uniform(8, 8)])
+    space = Space((Variable("x", "real", (8, 8)),))
+    assert encoder.encode_if_near(space.batch({"x": values})) is not None
+    assert encoder.encode_if_near(space.batch({"x": 1.1 * values})) is None
+
+
+def test_flow_matching_keeps_a_bright_pixel_that_recurs_and_names_the_treatment():
+    encoder, values, encoded = fitted([with_bright_pixels((2, 2))], tames_outliers=True)
+    np.testing.assert_allclose(encoder.decode(encoded, {})["x"], values, atol=0.01)
+    assert "outliers" in encoder.note

@@ -7,7 +7,7 @@ from torch import nn
 
 from nashgossip.agents import Source
 from nashgossip.agents.models.neural import ModuleModel
-from nashgossip.agents.models.neural.adapting.attributes import move_tensors
+from nashgossip.agents.models.neural.adapting.moving import move_tensors
 from nashgossip.games import Space, Variable
 from nashgossip.runners.storage import model_cache
 
@@ -148,9 +148,12 @@ def test_plain_tensors_move_to_the_device():
     part = module[0]
     part.alpha_bar, part.levels = torch.ones(3), {"low": [torch.ones(1)]}
     part.prior = torch.distributions.Normal(0.0, 1.0)
+    part.limits, part.loose = (torch.zeros(1), (torch.ones(1),)), torch.ones(1, requires_grad=True)
+    adam = torch.optim.Adam([part.layer.weight, part.loose])
     move_tensors(module, torch.device("meta"))
-    tensors = [part.layer.weight, part.alpha_bar, part.levels["low"][0], part.prior.scale]
-    assert all(tensor.is_meta for tensor in tensors)
+    tensors = [part.layer.weight, part.alpha_bar, part.levels["low"][0], part.prior.scale, part.limits[1][0]]
+    assert all(tensor.is_meta for tensor in (*tensors, part.loose))
+    assert list(map(id, adam.param_groups[0]["params"])) == [id(part.layer.weight), id(part.loose)]
 
 
 def test_memory_that_runs_out_names_only_options_of_a_module():

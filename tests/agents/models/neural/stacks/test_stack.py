@@ -11,10 +11,9 @@ from torch import nn
 
 from nashgossip.agents import ModelError, Source
 from nashgossip.agents.deferred_calls import call_model, run_batched
-from nashgossip.agents.models.neural import HVAE, TorchModel
+from nashgossip.agents.models.neural import HVAE, LossError, TorchModel
 from nashgossip.agents.models.neural.hvae_networks import Fast, _Autoregressive
 from nashgossip.agents.models.neural.stacks import stacking
-from nashgossip.agents.models.neural.steps import LossError
 from nashgossip.agents.models.protocol import Request
 from nashgossip.games import Batch, Space, Variable
 
@@ -25,7 +24,7 @@ PLAYERS = 5
 @pytest.fixture(autouse=True)
 def small_stacks(monkeypatch: pytest.MonkeyPatch) -> None:
     """Few networks are computed at once, too."""
-    monkeypatch.setattr(stacking, "_LEAST", 2)
+    monkeypatch.setattr(stacking, "FEWEST", 2)
 
 
 def hvae(seed: int, **changes: Any) -> HVAE:
@@ -108,8 +107,8 @@ def test_the_first_call_takes_the_steps_of_the_warmup_alone_and_in_a_stack() -> 
 
 def test_the_step_size_begins_again_after_the_warmup() -> None:
     again, ever, plain = (hvae(0, decay=50.0, **more) for more in ({"warmup": 50, "restart": True}, {"warmup": 50}, {}))
-    assert [model._trainer.rate_at(50) / model._trainer.rate_at(0) for model in (again, ever, plain)] == [1, 0.5, 0.5]
-    assert hvae(0, decay=50.0, restart=True)._trainer.pace == plain._trainer.pace  # without a warm-up it never does
+    assert [model._rate_at(50) / model._rate_at(0) for model in (again, ever, plain)] == [1, 0.5, 0.5]
+    assert hvae(0, decay=50.0, restart=True)._pace == plain._pace  # without a warm-up it never does
 
 
 def test_only_models_that_are_alike_have_one_kind() -> None:

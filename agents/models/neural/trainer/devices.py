@@ -3,11 +3,23 @@
 import io
 import os
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import torch
 
-from ....games.model_traits import BUILDING_ON_CPU
+from .....games.model_traits import BUILDING_ON_CPU
+
+
+class Placement(NamedTuple):
+    """Where a network computes.
+
+    Arguments:
+        device: the device of its tensors and of its rows.
+        is_default: whether new tensors are created there too, unless the code names a device.
+    """
+
+    device: torch.device
+    is_default: bool = False
 
 
 def choose_device(name: str) -> torch.device:
@@ -29,6 +41,15 @@ def choose_device(name: str) -> torch.device:
             f"device is {name!r}, which cannot be used here ({reason}); expected auto, cpu or cuda"
         ) from None
     return device
+
+
+def present_device(name: str) -> torch.device:
+    """Returns the device that a player in this process would use, or the CPU if the process lacks that device."""
+    if name == "auto":
+        return torch.device("cuda" if torch.cuda.is_available() else "cpu")
+    device = torch.device(name)
+    is_absent = device.type == "cuda" and (device.index or 0) >= usable_gpus()  # Asking creates no context.
+    return torch.device("cpu") if is_absent else device
 
 
 def is_present(name: str) -> bool:

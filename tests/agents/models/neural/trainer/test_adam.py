@@ -8,7 +8,7 @@ from torch import nn
 from nashgossip.agents import Source
 from nashgossip.agents.models.neural import ModuleModel
 from nashgossip.agents.models.neural.adapting.attributes import encoded
-from nashgossip.agents.models.neural.modules.adam import Adam
+from nashgossip.agents.models.neural.trainer.adam import Adam
 from nashgossip.games import Space, Variable
 from nashgossip.runners.storage.formats import current_state
 
@@ -34,13 +34,13 @@ def set_gradients(parameters):
 def test_steps_equal_those_of_torch_across_checkpoints(dtype, tmp_path):
     ours, theirs = new_parameters(dtype), new_parameters(dtype)
     reference = torch.optim.Adam(theirs, 0.1, betas=(0.9, 0.99), fused=not dtype.is_complex)
-    saved = Adam(ours).saved()
+    saved = Adam(ours).packed()
     for _ in range(4):
-        optimiser = Adam(ours)
-        optimiser.load(through_store(saved, tmp_path))
+        optimiser = Adam(ours, (0.9, 0.99))
+        optimiser.load_packed(through_store(saved, tmp_path))
         set_gradients(ours)
         optimiser.step(0.1)
-        saved = optimiser.saved()
+        saved = optimiser.packed()
         set_gradients(theirs)
         reference.step()
     assert saved["used"] == [0, 2]
@@ -53,7 +53,7 @@ def test_a_state_of_format_10_continues_with_its_moments(tmp_path):
     model, restored = (ModuleModel(space, Autoencoder, steps=3) for _ in range(2))
     model.learn(sources, np.random.default_rng(0))
     former = torch.optim.Adam(model.network.parameters())
-    former.state.update(model._optimizer.state)
+    former.state.update(model._placed.instance.trainer.adam.state)
     state = model.state()
     del state["adam"]
     state["changes"].append(
@@ -63,3 +63,21 @@ def test_a_state_of_format_10_continues_with_its_moments(tmp_path):
     for one in (model, restored):
         one.learn(sources, np.random.default_rng(1))
     np.testing.assert_equal(restored.state(), model.state())
+
+
+@pytest.mark.parametrize("layout", [torch.contiguous_format, torch.channels_last])
+def test_weight_decay_is_that_of_adamw_in_either_memory_layout(layout):
+    values = torch.linspace(-1, 1, 48).view(2, 2, 3, 4).contiguous(memory_format=layout)
+    ours, theirs = (nn.Parameter(values.clone()) for _ in range(2))
+    reference = torch.optim.AdamW([theirs], 0.1, weight_decay=0.3, foreach=False)
+    moments = [None]
+    for _ in range(4):
+        optimiser = Adam([ours], weight_decay=0.3)
+        optimiser.load_moments(moments)
+        for one in (ours, theirs):
+            one.grad = None
+            one.sin().sum().backward()
+        optimiser.step(0.1)
+        reference.step()
+        moments = optimiser.moments()
+    torch.testing.assert_close(ours, theirs)

@@ -1,13 +1,11 @@
-"""The training mode of a network, and the seeding of code that uses the global random generators."""
+"""The training mode of a network."""
 
 from collections.abc import Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager, nullcontext
-from typing import final
+from contextlib import AbstractContextManager, contextmanager
+from typing import Protocol, final
 
 import torch
 from torch import nn
-
-from ..seeding import seed_of, seeded_globals
 
 _RANDOM_LAYERS = (nn.modules.dropout._DropoutNd, nn.RReLU, nn.RNNBase, nn.MultiheadAttention)
 
@@ -15,9 +13,16 @@ _KNOWN_PACKAGES = ("torch.nn.", "zuko.", "nashgossip.")
 """The packages whose models and layers, apart from `_RANDOM_LAYERS`, do not use a global generator."""
 
 
+class Mode(Protocol):
+    """Keeps a network in evaluation mode, except during gradient steps."""
+
+    def training(self) -> AbstractContextManager[None]:
+        """Puts the network in training mode within the block."""
+
+
 @final
 class TrainingMode:
-    """Keeps a network in evaluation mode, except during gradient steps.
+    """The `Mode` of the network of a `TorchModel`.
 
     Layers that are in evaluation mode already, such as a frozen backbone, are never switched.
 
@@ -27,6 +32,7 @@ class TrainingMode:
 
     Attributes:
         stackable: False if the network may be random or have side effects, neither of which a `Stack` supports.
+        may_be_random: whether the network may use a global generator.
         runs_users_code: whether the model or a layer has a class or a hook of which nothing is known.
     """
 
@@ -35,28 +41,19 @@ class TrainingMode:
         classes = [model_class, *map(type, network.modules())]
         has_hooks = any(layer._forward_hooks or layer._forward_pre_hooks for layer in network.modules())
         self.runs_users_code = has_hooks or not all(one.__module__.startswith(_KNOWN_PACKAGES) for one in classes)
-        self._may_be_random = self.runs_users_code or any(isinstance(layer, _RANDOM_LAYERS) for layer in self._layers)
+        self.may_be_random = self.runs_users_code or any(isinstance(layer, _RANDOM_LAYERS) for layer in self._layers)
         keeps_statistics = any(getattr(layer, "track_running_stats", False) for layer in self._layers)
-        self.stackable = not self._may_be_random and not keeps_statistics
+        self.stackable = not self.may_be_random and not keeps_statistics
         _set_mode(self._layers, False)
 
-    def enabled(self) -> AbstractContextManager[None]:
+    def training(self) -> AbstractContextManager[None]:
         """Puts the network in training mode within the block."""
         return _switched(self._layers, True)
-
-    def seeded(self, stream: torch.Generator) -> AbstractContextManager[None]:
-        """Seeds the global generators within the block from `stream`, without advancing it.
-
-        Seeding holds a lock. It is skipped for a model that cannot use them, which threads may run in parallel.
-        """
-        if not self._may_be_random:
-            return nullcontext()
-        return seeded_globals(seed_of(stream.initial_seed()))
 
 
 @final
 class ModeSwitch:
-    """Keeps a user's plain network in evaluation mode, and calls its own method `train` around gradient steps.
+    """The `Mode` of a user's plain network, whose own method `train` is called around gradient steps.
 
     Two kinds of parts stay in evaluation mode if they arrive in it: a part whose parameters are all frozen, and a
     single layer whose parent is in training mode. Other parts are trained in training mode, because loaders of

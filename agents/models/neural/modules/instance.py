@@ -1,0 +1,248 @@
+"""One torch module on one device, with its training, its sampling and its state."""
+
+import math
+from collections.abc import Iterator
+from functools import partial
+from typing import Any, final
+
+import numpy as np
+import torch
+from numpy.typing import NDArray
+from torch import Tensor, nn
+
+from ...protocol import State, note_activity
+from ...seeding import has_accelerator, seeded_globals
+from ..adapting.attributes import Snapshot, decoded, encoded
+from ..adapting.moving import move_tensors
+from ..stacks.layout import Layout, UnstackableError, layout_of
+from ..stacks.status import StackStatus
+from ..tensors import as_array
+from ..trainer.adam import Adam
+from ..trainer.devices import Placement
+from ..trainer.modes import ModeSwitch
+from ..trainer.trainer import Trainer
+from . import contract
+from .design import Design
+from .jobs import Sampling, Training
+from .lightning import LightningSteps
+
+FEWEST_STACKED = 16
+"""The number of modules from which they are stacked. Smaller games stay the same to the bit on all engines."""
+
+_MOST_STACKED_WEIGHTS = 50_000
+_MOST_STACKED_VALUES = 2**15
+"""The sizes of a module and of its minibatch up to which a stack is faster than separate calls."""
+
+_BETAS = 0.9, 0.99
+
+_LABEL_HINT = "the labels go only to a parameter named y"
+
+
+@final
+class Instance:
+    """A new module. It is created on the CPU and then moved, so that no weight depends on the device.
+
+    Attributes:
+        design, seed: the arguments.
+        device: the device of the `placement`.
+        network: the module.
+        trainer: the object that runs it.
+        stacking: whether and why it plays alone.
+        is_new: whether it has neither been trained nor loaded a state.
+        creates: whether its first step has created layers or other objects, or None before that step.
+    """
+
+    def __init__(self, design: Design, seed: int, placement: Placement) -> None:
+        self.design = design
+        self.seed = seed
+        self.device = placement.device
+        with seeded_globals(seed):
+            self.network = design.build(seed, self.device)
+        if has_accelerator() or self.device.type != "cpu":
+            move_tensors(self.network, self.device)
+        self._mode = ModeSwitch(self.network)
+        self.trainer = Trainer(self.network, placement, self._mode, threads=design.threads)
+        self.stacking = StackStatus(FEWEST_STACKED, design.obstacle)
+        self.is_new = True
+        self.creates: bool | None = None
+        self._lightning: LightningSteps | None = None
+        if design.method == "training_step":
+            with self.trainer.running(seed):
+                self._lightning = LightningSteps(self.network)
+        self._is_double = any(p.dtype == torch.float64 for p in self.network.parameters())
+        self._parameters: list[nn.Parameter] = []
+        self._untrained = Snapshot(self, {*vars(self), "_untrained"} - {"network"}, saves_constants=True)
+
+    def train(self, job: Training) -> dict[int, float]:
+        """Takes the steps of a move, and returns the known losses by the number of their step.
+
+        Raises:
+            LossError, MemoryLimitError: see `Trainer.take_steps`.
+            ValueError: the module has created parameters that could not be trained or stored.
+        """
+        self.is_new = False
+        self.stacking.forget_layout()
+        x, y, minibatches = map(self.tensor, (job.x, job.y, job.minibatches))
+
+        def own_step(k: int) -> Tensor | float | None:
+            rows = minibatches[k]
+            loss = self._call(x.index_select(0, rows), y.index_select(0, rows), k, job.size)
+            self.complete()
+            return loss
+
+        def losses(k: int) -> Iterator[Tensor]:
+            rows = minibatches[k]
+            yield self.loss(self.network, x.index_select(0, rows), y.index_select(0, rows))
+            self.complete()
+
+        def update(k: int) -> None:
+            self.trainer.adam.step(job.rates[k])
+
+        if self.design.method == "loss":
+            if self.creates is None:  # An object may arrive with gradients.
+                self.network.zero_grad()
+            known = self.trainer.descend(losses, update, job.size, seed=job.seed, taken=job.taken)
+        else:
+            known = self.trainer.take_steps(own_step, job.size, seed=job.seed, taken=job.taken)
+        contract.require_same_parameters(self.network, self._parameters, by_identity=self.design.method == "loss")
+        return known
+
+    def sample(self, job: Sampling) -> NDArray[Any]:
+        """Returns at least as many samples as the job asks for, `[n, *shape]`."""
+        self.stacking.forget_layout()
+        with self.trainer.running(job.seed), torch.no_grad():
+            return np.concatenate([as_array(self.draw(self.network, self.tensor(y))) for y in job.chunks()])
+
+    def loss(self, network: nn.Module, x: Tensor, y: Tensor) -> Tensor:
+        """Returns the mean loss of a minibatch under this module, or under a copy of it."""
+        return contract.mean_loss(network, x, self.design.labels(y))
+
+    def draw(self, network: nn.Module, y: Tensor) -> Tensor:
+        """Returns one sample for each class from this module, or from a copy of it."""
+        note_activity()
+        return contract.samples(network, len(y), self.design.labels(y), self.design.shape)
+
+    def tensor(self, values: NDArray[Any]) -> Tensor:
+        """Returns integers as int64, and floats in the precision of the module, on its device."""
+        if values.dtype.kind != "f":
+            return torch.from_numpy(values.astype(np.int64)).to(self.device)
+        return torch.from_numpy(values).to(self.device, torch.float64 if self._is_double else torch.float32)
+
+    def complete(self, *, may_create: bool = True) -> None:
+        """Takes over the layers, optimisers and other objects that the module has created in its first step."""
+        if self.creates is not None:
+            return
+        self.is_new = False
+        self.creates = may_create and self._untrained.adopt()
+        self._parameters = list(self.network.parameters())
+        if self.design.method == "loss":
+            self.trainer.adam = Adam(self._parameters, _BETAS)
+
+    def layout(self) -> Layout:
+        """Returns the present layout of the module, or raises `UnstackableError` if a stack is unsafe or slower."""
+        if any(type(part).train is not nn.Module.train for part in self.network.modules()):
+            raise UnstackableError("a layer has its own method train")
+        if sum(p.numel() for p in self.network.parameters() if not nn.parameter.is_lazy(p)) > _MOST_STACKED_WEIGHTS:
+            raise UnstackableError(f"they have more than {_MOST_STACKED_WEIGHTS:,} weights")
+        if self.design.batch * math.prod(self.design.shape) > _MOST_STACKED_VALUES:
+            raise UnstackableError(f"a minibatch has more than {_MOST_STACKED_VALUES:,} values")
+        key, tensors = layout_of(self.network)
+        if sum(map(Tensor.numel, tensors)) > 2 * _MOST_STACKED_WEIGHTS:
+            raise UnstackableError("their buffers are too large")
+        return Layout(key + repr((self._mode.fixed_names, self.trainer.placement)).encode(), tensors)
+
+    # --- trials -------------------------------------------------------------------------------------------------------
+
+    def try_step(self, seed: int) -> bool:
+        """Takes a step on uniform noise, or else on random bits, and returns whether the module accepts either.
+
+        Raises:
+            ContractError: the step shows that the module does not fit the data.
+        """
+        design = self.design
+        noise = np.random.default_rng(seed).random((design.batch, *design.shape))
+        if "vocab_size" in design.known:
+            noise = (noise * design.known["vocab_size"]).astype(np.int64)
+        y = self.tensor(self.trial_classes(len(noise)))
+        call = f"{design.name}.{design.method}(x{', y' if design.is_conditional else ''})"
+        call += f" with x of the shape {noise.shape}"
+        if design.is_conditional:
+            call += f" and y below {design.known['classes']}"
+        with self.trainer.training(seed):
+            attempts = (partial(self._call, self.tensor(x), y, 0, 1) for x in (noise, noise.round()))
+            is_accepted = any(contract.tried(one, call, _LABEL_HINT) for one in attempts)
+        if design.method == "loss":
+            if is_accepted:
+                contract.require_gradients(self.network)
+            self.network.zero_grad()
+        return is_accepted
+
+    def trial_classes(self, n: int) -> NDArray[np.int64]:
+        """Returns n classes, of which the first is the largest."""
+        return np.resize(np.arange(self.design.known["classes"])[::-1], n)
+
+    def _call(self, x: Tensor, y: Tensor, k: int, steps: int) -> Tensor | float | None:
+        """Lets the module take step k of a move with its own optimisers, or else computes its gradients."""
+        if self._lightning is not None:
+            return self._lightning.step(x, y, k, steps)
+        if self.design.method == "train_step":
+            return contract.own_step(self.network, x, self.design.labels(y))
+        self.loss(self.network, x, y).backward()  # type: ignore[no-untyped-call]
+        return None
+
+    # --- state --------------------------------------------------------------------------------------------------------
+
+    def state(self) -> State:
+        """Returns the values of the module and of its optimisers.
+
+        Raises:
+            ValueError: training has created an object that a checkpoint cannot hold.
+        """
+        parameters = dict(self.network.named_parameters())
+        gradients = {name: p.grad for name, p in parameters.items() if p.grad is not None and not p.grad.is_sparse}
+        has_adam = self.design.method == "loss" and self.creates is not None
+        state = {
+            "changes": self._untrained.saved_changes(),
+            "adam": self.trainer.adam.packed() if has_adam else None,
+            "extra": self._extra_state(),
+            "creates": self.creates,
+            "seed": self.seed,
+            "trainable": [p.requires_grad for p in parameters.values()],  # A GAN may leave a network frozen.
+            "gradients": encoded(gradients),
+        }
+        return state if self._lightning is None else state | {"lightning": self._lightning.state()}
+
+    def load(self, state: State) -> None:
+        """Restores a result of `state()` in a new instance with the seed of that state."""
+        self.is_new = False
+        creates = state.get("creates", True)
+        if creates:
+            self.try_step(self.seed)
+        if creates is not None:
+            self.complete(may_create=creates)
+        self._untrained.load_changes(state["changes"])
+        if self.trainer.adam.parameters:
+            self.trainer.adam.load_packed(state["adam"])
+        if self._lightning is not None and "lightning" in state:
+            self._lightning.load(state["lightning"])
+        if extra := state.get("extra"):
+            entries = self.network.state_dict()
+            entries.update({name: decoded(value, torch.device("cpu")) for name, value in extra.items()})
+            self.network.load_state_dict(entries)
+            move_tensors(self.network, self.device)
+        for name, saved in state.get("buffers", {}).items():  # A state may hold constant buffers apart.
+            if not np.array_equal(as_array(values := self.network.get_buffer(name)), saved):
+                values.detach().copy_(torch.as_tensor(np.array(saved)))
+        for parameter, flag in zip(self.network.parameters(), state["trainable"], strict=True):
+            parameter.requires_grad = bool(flag)
+        gradients = decoded(state.get("gradients", {}), self.device)
+        for name, parameter in self.network.named_parameters():
+            parameter.grad = torch.empty_like(parameter).copy_(gradients[name]) if name in gradients else None
+        self.stacking.forget_layout()
+
+    def _extra_state(self) -> State:
+        """Returns the entries of the module's `state_dict` that a snapshot does not see, as plain values."""
+        parts = self.network.modules()
+        seen = {id(one) for part in parts for one in (*part._parameters.values(), *part._buffers.values())}
+        entries = self.network.state_dict(keep_vars=True)
+        return {name: encoded(value) for name, value in entries.items() if id(value) not in seen}

@@ -1,0 +1,44 @@
+"""The settings of torch that make a network's results repeatable."""
+
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+
+import torch
+import torch.utils.deterministic
+from torch.nn.attention import SDPBackend, sdpa_kernel
+
+
+def use_threads(count: int) -> None:
+    """Sets the number of threads that torch uses for one CPU operation in this process.
+
+    With one thread, a player's results do not depend on the number of cores. Running players in parallel is also faster
+    than parallelising one small step.
+    """
+    if torch.get_num_threads() != count:
+        torch.set_num_threads(count)
+
+
+@contextmanager
+def deterministic_kernels(*, trains: bool) -> Iterator[None]:
+    """Asks for the deterministic kernels of a GPU within the block, and restores the user's flags afterwards.
+
+    An operation that has no such kernel still runs, and torch warns of it. In that mode, the fused kernels of attention
+    have nondeterministic gradients, so a block that `trains` uses the plain one. A user who has made nondeterminism an
+    error keeps that setting, and the fused kernels.
+    """
+    was_enabled = torch.are_deterministic_algorithms_enabled()
+    only_warned = torch.is_deterministic_algorithms_warn_only_enabled()
+    is_strict = was_enabled and not only_warned
+    with ExitStack() as at_end:
+        at_end.callback(torch.use_deterministic_algorithms, was_enabled, warn_only=only_warned)
+        torch.use_deterministic_algorithms(True, warn_only=not is_strict)
+        # A benchmark chooses kernels by their times, and filling each new tensor would double the number of kernels.
+        for flags, name in (
+            (torch.backends.cudnn, "benchmark"),
+            (torch.utils.deterministic, "fill_uninitialized_memory"),
+        ):
+            at_end.callback(setattr, flags, name, getattr(flags, name))
+            setattr(flags, name, False)
+        if trains and not is_strict:
+            at_end.enter_context(sdpa_kernel(SDPBackend.MATH))
+        yield

@@ -1,0 +1,174 @@
+"""However a module is written, a player sends in a group of twenty what it sends alone, on every engine."""
+
+from functools import partial
+
+import numpy as np
+import pytest
+import torch
+from torch import nn
+
+from nashgossip.agents import Source
+from nashgossip.agents.deferred_calls import call_model, run_batched
+from nashgossip.agents.models.neural import ModuleModel
+from nashgossip.agents.models.protocol import Request
+from nashgossip.games import Space, Variable
+
+from . import games
+from .games import GROUP
+from .ways import SIZE, WAYS, Plain
+
+SPACE = Space((Variable("x", "real", (SIZE,)),))
+
+
+def group(module, device="cpu", **options):
+    """Returns the players of one class, or of a function of the player's number."""
+    make = (lambda k: module) if isinstance(module, type) else module
+    options |= {"steps": 2, "batch": 8, "rate": 0.3, "tries": False, "device": device}
+    return [ModuleModel(SPACE, make(k), seed=k, **options) for k in range(GROUP)]
+
+
+def move(model, k, number):
+    rng = np.random.default_rng([k, number])
+    rows = SPACE.batch({"x": rng.exponential(size=(12, SIZE)) @ rng.normal(size=(SIZE, SIZE))})
+    call_model(Request(k, number, model, "learn", [Source(rows, 1.0, own=True)], rng))
+    return call_model(Request(k, number, model, "generate", 6, rng))
+
+
+def together(models, number):
+    return [
+        rows["x"] for rows in run_batched({k: partial(move, one, k, number) for k, one in enumerate(models)}).values()
+    ]
+
+
+def assert_same_messages(stacked, alone, moves=range(2)):
+    for number in moves:
+        expected = [move(model, k, number)["x"] for k, model in enumerate(alone)]
+        np.testing.assert_allclose(together(stacked, number), expected, atol=1e-3)
+
+
+def reasons(models):
+    return {model._computation().why_alone for model in models}
+
+
+@pytest.mark.slow_after(4)
+@pytest.mark.parametrize("name", sorted(WAYS, key=lambda name: name not in ("Plain", "KeepsItsLastRows")))
+def test_a_group_sends_what_each_player_sends_alone(name):
+    module, stacks, _ = WAYS[name]
+    models = group(module)
+    assert_same_messages(models, group(module))
+    assert (reasons(models) == {None}) == stacks
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {"play.runner": "rounds"},
+        {"play.runner": "virtual", "network.compute.kind": "exponential"},
+        {"play.runner": "ray", "play.workers": 1, "network.compute.kind": "exponential"},
+    ],
+    ids=lambda settings: settings["play.runner"],
+)
+def test_players_without_incoming_edges_send_what_they_send_alone(settings, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    game = games.start(WAYS, settings, device="cpu").advance(games.MOVES)
+    games.assert_sent_as_alone(game, in_rounds=settings["play.runner"] == "rounds")
+    networks = game.finish().summary["networks"]
+    assert networks["stacked"] == GROUP * sum(way.stacks for way in WAYS.values())
+    assert networks["stacked"] + sum(networks["alone"].values()) == GROUP * len(WAYS)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "options", "line"),
+    [
+        ("Plain", {}, "networks: 20 on cpu; 20 stacked\n"),
+        ("Plain", {"stacked": False}, "0 stacked; 20 alone, because the option stacked is false"),
+        ("ListsAParameter", {}, "20 alone, because ListsAParameter.penalised holds"),
+    ],
+)
+def test_a_run_says_how_many_players_were_stacked_or_why_not(name, options, line, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    assert line in str(games.start([name], {"play.runner": "rounds"}, device="cpu", **options).finish())
+
+
+class WithCriterion(Plain):
+    def __init__(self, criterion):
+        super().__init__()
+        self.criterion = criterion
+
+    def loss(self, x):
+        return self.criterion(self.decode(self.encoder(x)), x)
+
+
+def test_objects_that_differ_in_a_function_are_not_stacked_together():
+    objects = [WithCriterion(nn.functional.l1_loss if k < 3 else nn.functional.mse_loss) for k in range(GROUP)]
+    models = group(objects.__getitem__)
+    assert_same_messages(models, group(objects.__getitem__))
+    assert reasons(models[3:]) == {None}
+    assert None not in reasons(models[:3])
+
+
+def test_a_module_that_changes_between_moves_leaves_its_stack():
+    models, alone = (group(lambda k: WithCriterion(nn.functional.mse_loss)) for _ in range(2))
+    for one, other in zip(models, alone, strict=True):
+        other.load(one.state())
+    assert_same_messages(models, alone, [0])
+    models[0].network.criterion = alone[0].network.criterion = nn.functional.l1_loss
+    assert_same_messages(models, alone, [1])
+
+
+GAINS = {}
+
+
+class HiddenReference(Plain):
+    """No inspection of its attributes finds its gain."""
+
+    def decode(self, z):
+        return GAINS.get(self, 1.0) * self.decoder(z)
+
+
+def test_each_player_in_turn_is_compared_with_the_stack():
+    models, alone = group(HiddenReference), group(HiddenReference)
+    assert_same_messages(models, alone)
+    assert [one._placed.instance.stacking.checks["training"] for one in models[:3]] == [1, 1, 0]
+    assert reasons(models) == {None}
+    GAINS.update(dict.fromkeys((one.network for one in (*models, *alone)), 2.0))
+    assert_same_messages(models, alone, range(2, 4))
+    assert reasons(models) == {"a player's values in a stack differed from those alone"}
+
+
+class SharesAList(Plain):
+    seen = []  # noqa: RUF012
+
+    def loss(self, x):
+        self.seen.append(x)
+        return super().loss(x)
+
+    def sample(self, n):
+        return self.seen[-1][:n] + super().sample(n)
+
+
+class SharesATensor(Plain):
+    mean = torch.zeros(SIZE)
+
+    def loss(self, x):
+        self.mean.lerp_(x.mean(0), 0.1)
+        return super().loss(x)
+
+    def sample(self, n):
+        return self.mean + super().sample(n)
+
+
+class SharesALayer(Plain):
+    def __init__(self, activation=nn.PReLU()):  # noqa: B008
+        super().__init__()
+        self.decoder = nn.Sequential(activation, self.decoder)
+
+
+@pytest.mark.parametrize(
+    ("module", "shared"), [(SharesAList, "state"), (SharesATensor, "state"), (SharesALayer, "the parameter decoder.0")]
+)
+def test_instances_that_share_what_they_learn_are_refused(module, shared):
+    with pytest.raises(ValueError, match=f"all instances of {module.__name__} share {shared}"):
+        ModuleModel(SPACE, module)

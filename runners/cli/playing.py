@@ -22,8 +22,10 @@ from ..answers.content import Answer
 from ..engines.checkpointing import Interrupted
 from ..engines.cluster.errors import StartError, TooLargeError
 from ..evaluation.outcome import Outcome
+from ..experiments.experiment import Experiment
 from ..experiments.files.loading import load_stored
 from ..experiments.prepare import Prepared
+from ..experiments.sections.model.devices import on_present_devices
 from ..running import play_experiment, prepare_run
 from ..runs.driver_scores import require_pooling
 from ..runs.leaks import measures_leak
@@ -48,7 +50,7 @@ def play_run(
     term: Terminal,
     *,
     resumed: bool = False,
-    changed: bool = False,
+    changed: Experiment | None = None,
     details: bool = False,
     without_budget: WithoutBudget | None = None,
 ) -> None:
@@ -59,7 +61,7 @@ def play_run(
     Arguments:
         directory: the run directory, which this process has locked.
         resumed: whether the run continues from its latest checkpoint.
-        changed: whether the settings differ from the stored settings, for example because the run is extended.
+        changed: the experiment that replaces the stored one, for example because the run is extended.
         details: whether to print the results in full, even if the run has no such request.
         without_budget: the game with which a run under `privacy.recipe` is compared.
     """
@@ -92,7 +94,10 @@ def conclude_run(
 
     with term.request():
         changes = overrides(["observe={}"], {"cluster.address": address})  # no trackers
-        ready = prepare_run(stack, load_stored(directory.folder, changes, to_play=True))
+        experiment, notes = on_present_devices(load_stored(directory.folder, changes, to_play=True))
+        for note in notes:
+            term.say(note)
+        ready = prepare_run(stack, experiment)
         if pooled:
             require_pooling(ready)
         had_ended = directory.ended

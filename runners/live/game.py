@@ -30,6 +30,7 @@ from ..experiments.files.loading import load_stored
 from ..experiments.files.overrides import setting_key
 from ..experiments.files.python_values import Settings, overrides_of
 from ..experiments.prepare import Prepared, prepare
+from ..experiments.present_gpus import on_present_gpus
 from ..experiments.sections.player_names import node_named
 from ..running import Planned, finished, open_run, play_experiment
 from ..runs.continuing import require_same_rules, require_same_run, require_same_texts
@@ -340,11 +341,14 @@ def continued(run: Run, settings: Settings, *, progress: bool) -> LiveGame:
         code = code_identities(experiment)
         if experiment.data.where == "players":
             raise ExperimentError(f"the models of {run.path} stayed with their players; use nashgossip resume")
+        experiment, notes = on_present_gpus(experiment)
         ready = prepare(experiment)
     require_forkable(ready)
     require_same_run(run, ready)
     require_same_texts(run, ready.preprocessors)
     with optional_display(wanted=False) as display:
+        for note in notes:
+            display.say(note, warning=True)
         snapshot = stored_snapshot(run, ready, display)
     planned = Planned(ready, requests_in(run.about), code, run.about.get(ASSUMPTIONS, ()))
     return LiveGame(planned, identified, contextlib.ExitStack(), out=None, progress=progress, snapshot=snapshot)

@@ -39,7 +39,6 @@ from ..experiments.experiment import Experiment, inputs_of
 from ..experiments.files.loading import dump_experiment
 from ..experiments.prepare import Prepared
 from ..experiments.processes import threads_as_in_actors
-from ..experiments.sections.model.devices import require_devices
 from ..playing import Playthrough, Step
 from ..scoring.examiner import MOST_COMPARED
 from ..storage.atomic import write_whole
@@ -158,14 +157,14 @@ class Session:
 
     # --- stored runs --------------------------------------------------------------------------------------------------
 
-    def restore(self, *, changed: bool) -> None:
+    def restore(self, *, changed: Experiment | None) -> None:
         """Finds the newest intact checkpoint to resume from. If there is none, the run is played from the beginning.
 
         The method also records the user's consent to send metrics to the trackers that the experiment names.
 
         Arguments:
-            changed: whether the experiment differs from the stored experiment, for example because it has more moves.
-                If so, the stored experiment is replaced.
+            changed: the experiment that replaces the stored one, for example because it has more moves, or None. It
+                names the run's own devices, even if this session plays without them.
 
         Raises:
             CheckpointError: the checkpoint does not fit the experiment, or a branch has none.
@@ -175,10 +174,8 @@ class Session:
         """
         require_same_run(self.run, self.ready)
         require_same_texts(self.run, self.ready.preprocessors)
-        if changed and self.run.ended:
+        if changed is not None and self.run.ended:
             require_whole_state(self.run)
-        if self._traits.in_process:
-            require_devices(self._experiment)
         folder = self.run.folder
         damage: list[str] = []
         self._pauses |= self._traits.timing is not None and bool(whole_checkpoints(folder).numbers())
@@ -198,10 +195,10 @@ class Session:
         write_format(folder)
         if ROWS_HASH not in self.run.about:
             write_note(folder, ROWS_HASH, rows_hash(self._game))
-        if changed:
+        if changed is not None:
             # Otherwise a stop here would leave the old results for the new length.
             RunWriter(self.run).mark_incomplete()
-            write_whole(folder / "experiment.yaml", without_credentials(dump_experiment(self._experiment)).encode())
+            write_whole(folder / "experiment.yaml", without_credentials(dump_experiment(changed)).encode())
         write_consent(folder)
         record_input_files(self.run, self._experiment)
 

@@ -1,6 +1,6 @@
-"""Converts what the storage formats 1 to 10 hold, and decides whether such a run or study can continue.
+"""Converts what earlier releases have stored, and decides whether such a run or study can continue.
 
-This is the only module that knows these formats. Its functions convert what was read and write nothing, so read-only
+This is the only module that knows their formats. Its functions convert what was read and write nothing, so read-only
 folders and URLs open too. They recognise a format by its content, because resuming overwrites the number in
 `about.json`.
 """
@@ -54,6 +54,7 @@ def current_experiment(content: dict[str, Any], run: RunPath | None = None, *, s
     `run` is the folder that stores it, if any, and `study` is the text of the settings that a study applies to it.
     Only a stored run keeps its unprotected generators and its plain split. Its file plays a new run without them.
     """
+    content = _without_default_gpus(content)
     if not is_outdated(content):
         return content
     rules = content["data"].get("reading_rules", ())
@@ -96,8 +97,10 @@ def current_draft(content: dict[str, Any]) -> dict[str, Any]:
 def current_study(content: dict[str, Any]) -> dict[str, Any]:
     """Returns the mapping of a study with the current keys."""
     experiment = content.get("experiment")
-    if not isinstance(experiment, dict) or not is_outdated(experiment):
+    if not isinstance(experiment, dict):
         return content
+    if not is_outdated(experiment):
+        return content if _sets_ray(content) else content | {"experiment": _without_default_gpus(experiment)}
     if "looks" in experiment["play"]:
         content = content | {key: _renamed(content[key]) for key in content.keys() & {"set", "vary", "figures"}}
         if {*content["set"], *content["vary"]} & {"play.runner", "runner"}:
@@ -159,6 +162,23 @@ def version_of(folder: RunPath) -> str | None:
         return str(load_json(folder / "about.json")["versions"]["nashgossip"])
     except OSError, ValueError, LookupError, TypeError:  # Damage is reported where the whole file is read.
         return None
+
+
+def _without_default_gpus(content: dict[str, Any]) -> dict[str, Any]:
+    """Resets `cluster.gpus: 0`, the default up to 0.11, unless the experiment was played without GPUs on Ray."""
+    cluster = content.get("cluster")
+    play = content.get("play")
+    if not is_written_out(content) or not isinstance(cluster, dict) or not isinstance(play, dict):
+        return content
+    if cluster.get("gpus") != 0 or play.get("runner") == "ray":
+        return content
+    return content | {"cluster": cluster | {"gpus": None}}
+
+
+def _sets_ray(study: Mapping[str, Any]) -> bool:
+    """Returns whether a study moves its experiment to Ray."""
+    settings = study.get("set")
+    return isinstance(settings, dict) and "ray" in (settings.get("play.runner"), settings.get("runner"))
 
 
 def _from_format_1(content: dict[str, Any]) -> dict[str, Any]:

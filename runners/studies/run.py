@@ -78,6 +78,7 @@ def study(
             default it lies three quarters of the way to the nearest final distance. Changing it repeats no trial.
         seed: the seed of the study. It overrides the seed of the study file.
         jobs: the maximum number of parallel trials. The default is the number of CPUs of the machine or the cluster.
+            Trials with networks share the GPUs, by default at most eight on each.
         address: the Ray cluster to play on, as `host:port` or `auto`. The default is the open Ray session or
             `RAY_ADDRESS`, and otherwise this machine.
         on_start: a callback that receives the directory, the number of finished trials and the number of pending

@@ -50,6 +50,7 @@ def resume(
     from ...answers.wording import outcome_label
     from ...experiments.files.code_record import code_identities, record_code
     from ...experiments.files.loading import load_stored
+    from ...experiments.present_gpus import on_present_gpus
     from ...running import prepare_run
     from ...runs.continuing import require_same_rules
     from ...runs.provenance import Request, requests_in
@@ -82,9 +83,13 @@ def resume(
             changes = overrides(settings, {"play.moves": moves, "cluster.address": address})
             experiment = load_stored(stored.folder, changes, to_play=True, may_be_repaired=not stored.ended)
             code = code_identities(experiment)
-            ready = prepare_run(stack, experiment)
+            playable, notes = on_present_gpus(experiment)
+            for note in notes:
+                term.say(note)
+            ready = prepare_run(stack, playable)
             record_code(stored.folder, code)
-        play_run(ready, stored, term, resumed=True, changed=moves is not None or bool(settings), details=details)
+        changed = experiment if moves is not None or settings else None
+        play_run(ready, stored, term, resumed=True, changed=changed, details=details)
 
 
 def _has_ended(run: "Run", moves: int | None) -> bool:

@@ -16,7 +16,7 @@ from ...storage.atomic import write_whole
 from ...storage.paths import RunPath
 from ..pause import Wanted
 from ..published import PublishedBatches
-from .nodes import RESOLUTION, Node, Request
+from .nodes import RESOLUTION, SHARED_GPU, Node, Request, gpu_places
 from .placement import left_after
 
 _CHOICES = {"on_failure": ("fail", "skip", "restart"), "placement": ("default", "spread")}
@@ -119,8 +119,10 @@ class Deployment:
         workers: the number of CPUs that Ray may use if it is started here, or None for all.
         players_per_actor: the number of players that share a process. By default each player has its own process if
             there are at most five players per CPU. With more players, they are divided among one process per CPU.
+            By default, at most eight processes share a GPU.
         cpus: the CPUs that each actor requests, which may be a fraction. None divides the cluster's CPUs equally.
-        gpus: the GPUs that each actor requests, as a fraction of one device or a whole number.
+        gpus: the GPUs that each actor requests, as a fraction of one device or a whole number. With None, the actors
+            whose models have the device `auto` or `cuda` share all GPUs of the cluster. With 0, no actor sees a GPU.
         placement: `spread` puts actors on as many nodes as possible. `default` leaves the placement to Ray, which packs
             actors onto few nodes.
         labels: the Ray node labels that restrict where actors run.
@@ -158,7 +160,7 @@ class Deployment:
     workers: int | None = None
     players_per_actor: int | None = None
     cpus: float | None = None
-    gpus: float = 0.0
+    gpus: float | None = None
     placement: Literal["default", "spread"] = "default"
     labels: Mapping[str, str] = field(default_factory=dict)
     nodes: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
@@ -174,17 +176,19 @@ class Deployment:
     settled: Callable[[], None] | None = None
     persistence: Persistence = field(default_factory=Persistence)
     start_timeout: float | None = None
+    _gpu_sharers: frozenset[Hashable] = field(default=frozenset(), kw_only=True, repr=False)
 
     def __post_init__(self) -> None:
         if self.players_per_actor is not None and self.players_per_actor < 1:
             raise ValueError(f"players_per_actor is {self.players_per_actor}, expected a whole number of at least 1")
-        for name, value in {"cpus": self.cpus or 0.0, "gpus": self.gpus, "restarts": self.restarts}.items():
+        gpus = self.gpus or 0.0
+        for name, value in {"cpus": self.cpus or 0.0, "gpus": gpus, "restarts": self.restarts}.items():
             if not value >= 0:
                 raise ValueError(f"{name} is {value}, expected a number of at least 0")
         if self.start_timeout is not None and not self.start_timeout > 0:
             raise ValueError(f"start_timeout is {self.start_timeout}, expected a number of seconds above 0")
         own = {f"gpus of player {player}": resources.gpus or 0.0 for player, resources in self.players.items()}
-        for name, value in {"gpus": self.gpus, **own}.items():
+        for name, value in {"gpus": gpus, **own}.items():
             if value > 1 and value % 1 != 0:
                 raise ValueError(
                     f"{name} is {value}, expected a fraction of one GPU or a whole number, because Ray does not "
@@ -202,15 +206,22 @@ class Deployment:
         left = left_after(alone, nodes)
         common = self.request_of(None)
 
-        def room(cpus: float) -> float:
-            """Returns the number of processes that fit if each takes this many CPUs."""
-            return sum(node.room(replace(common, cpus=cpus)) for node in left)
+        def room(request: Request) -> float:
+            """Returns the number of processes with this request that fit."""
+            if request.shares_gpu:
+                return sum(min(node.room(request), gpu_places([node])) for node in left)
+            return sum(node.room(request) for node in left)
+
+        def most_processes(count: int, request: Request) -> float:
+            """Returns the limit on processes for `count` players, which is infinite if each can have its own."""
+            if count <= room(replace(request, cpus=self.cpus or 1 / _FEW_PER_CPU)):
+                return math.inf
+            return max(1, room(replace(request, cpus=max(self.cpus or 1.0, 1.0))))
 
         sharing = len(players) - len(alone)
-        if sharing <= room(self.cpus or 1 / _FEW_PER_CPU):
-            return replace(self, players_per_actor=1)
-        processes = max(1, room(max(self.cpus or 1.0, 1.0)))
-        return replace(self, players_per_actor=math.ceil(sharing / processes))
+        on_cpus = most_processes(sharing, common)
+        on_gpus = most_processes(self._common_gpu_sharers(), replace(common, gpus=SHARED_GPU))
+        return replace(self, players_per_actor=max(1, math.ceil(sharing / min(on_cpus, on_gpus))))
 
     def request_of(self, player: Hashable | None) -> Request:
         """Returns the resource request of a player's process, or the default request if `player` is None."""
@@ -219,19 +230,31 @@ class Deployment:
         cpus = self.cpus if own.cpus is None else own.cpus
         return Request(
             cpus=RESOLUTION if cpus is None else cpus,
-            gpus=self.gpus if own.gpus is None else own.gpus,
+            gpus=SHARED_GPU if player in self._gpu_sharers else self.given_gpus(player) or 0.0,
             memory=own.memory or 0.0,
             labels=tuple(sorted(self.labels_of(name).items())),
         )
 
+    def given_gpus(self, player: Hashable | None) -> float | None:
+        """Returns the GPUs that the settings give to a player's process, or None if they leave that open."""
+        own = self.players.get("" if player is None else str(player))
+        if own is None or own.gpus is None:
+            return self.gpus
+        return own.gpus
+
     def requests(self, players: Sequence[Hashable], absent: Collection[Hashable] = ()) -> dict[int, Request]:
         """Returns the resource request of each process, by process index.
 
-        A process is left out if all of its players are in `absent`.
+        A process is left out if all of its players are in `absent`. Since a run may permute the players that share
+        processes, those that share GPUs are assumed to be in as many processes as possible.
         """
         members = {home: player for player, home in self.homes(players).items() if player not in absent}
         common = self.request_of(None)
-        return {home: self.request_of(player) if self._alone(player) else common for home, player in members.items()}
+        on_gpus = itertools.repeat(replace(common, gpus=SHARED_GPU), self._common_gpu_sharers())
+        return {
+            home: self.request_of(player) if self._alone(player) else next(on_gpus, common)
+            for home, player in members.items()
+        }
 
     def needed(self, players: Sequence[Hashable], absent: Collection[Hashable] = ()) -> Counter[Request]:
         """Returns the minimum resources of a run, as a mapping from each resource request to a number of processes.
@@ -280,6 +303,10 @@ class Deployment:
 
     def _alone(self, player: Hashable) -> bool:
         return str(player) in self.nodes or str(player) in self.players
+
+    def _common_gpu_sharers(self) -> int:
+        """Returns the number of players that share GPUs, and have no nodes or resources of their own."""
+        return sum(not self._alone(player) for player in self._gpu_sharers)
 
     def labels_of(self, player: str) -> dict[str, str]:
         """Returns the node labels that restrict where a player runs. Without labels it may run anywhere."""

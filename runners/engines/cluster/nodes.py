@@ -1,7 +1,7 @@
 """The resources that Ray nodes have and that processes request, and the estimated cost of a start."""
 
 import math
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 
 from rich.filesize import decimal
@@ -10,6 +10,12 @@ from ....topology._support.phrases import counted
 
 RESOLUTION = 1e-4
 """The smallest amount of a resource that Ray distinguishes."""
+
+SHARED_GPU = RESOLUTION
+"""The amount of GPU that a process requests in order to share a GPU with any number of others; see `visible_gpus`."""
+
+PROCESSES_PER_GPU = 8
+"""The most processes that share a GPU by default. Each needs about 0.5 GB of its memory, and seconds to start."""
 
 RESOURCES = ("gpus", "memory", "cpus")
 """The names of the numeric fields of `Request` and `Node`."""
@@ -22,7 +28,7 @@ class Request:
     Arguments:
         cpus: the number of CPUs. The value `RESOLUTION` is a placeholder for an equal share of the cluster's CPUs. The
             share is computed later.
-        gpus: a fraction of one GPU, or a whole number of GPUs.
+        gpus: a fraction of one GPU, a whole number of GPUs, or `SHARED_GPU`.
         memory: the memory in bytes.
         labels: the label selectors that the node must match, as sorted pairs.
     """
@@ -36,6 +42,16 @@ class Request:
     def is_share(self) -> bool:
         """Whether the request names no amount of CPUs, GPUs or memory, and so gets an equal share of the CPUs."""
         return self == Request(labels=self.labels)
+
+    @property
+    def shares_gpu(self) -> bool:
+        """Whether the process uses a GPU without reserving a part of it."""
+        return self.gpus == SHARED_GPU
+
+    @property
+    def reserves_gpus(self) -> bool:
+        """Whether the process reserves at least a part of a GPU."""
+        return self.gpus > SHARED_GPU
 
     @property
     def explicit(self) -> Request:
@@ -101,6 +117,11 @@ class Node:
             gpus=max(self.gpus - request.occupied_gpus, 0.0),
             memory=max(self.memory - request.memory, 0.0),
         )
+
+
+def gpu_places(nodes: Iterable[Node]) -> int:
+    """Returns the number of processes that share the GPUs of these nodes by default."""
+    return PROCESSES_PER_GPU * sum(math.ceil(node.gpus) for node in nodes)
 
 
 def rounded(amount: float) -> float:

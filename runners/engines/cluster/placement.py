@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from rich.filesize import decimal
 
 from ....topology._support.phrases import abridged, counted
-from .nodes import RESOLUTION, RESOURCES, Node, Request, rounded
+from .nodes import RESOLUTION, RESOURCES, SHARED_GPU, Node, Request, rounded
 
 type Demand = Mapping[Request, int]
 """A mapping from each resource request to the number of processes that make this request."""
@@ -99,5 +99,7 @@ def total_of(demand: Demand, resource: str) -> float:
 def _amount(resource: str, amount: float) -> str:
     if resource == "memory":
         return f"{decimal(int(amount))} of memory"
+    if resource == "gpus" and amount == SHARED_GPU:
+        return "a shared GPU"
     name = "GPU" if resource == "gpus" else "CPU"
     return f"{round(amount, 4):g} {name}{'' if amount == 1 else 's'}"

@@ -42,9 +42,9 @@ from .driver.actors import ActorPool
 from .driver.layout import Layout
 from .driver.rounds import SynchronousPlay
 from .driver.supervisor import Supervisor
-from .gpu_use import gpu_notes, require_requested_gpus
+from .gpu_use import gpu_devices, gpu_notes, provide_gpu, require_numbered_gpus, with_needed_gpus, with_shared_gpus
 from .idle import IdleActors, end_idle_actors
-from .nodes import Node, StartEstimate
+from .nodes import SHARED_GPU, Node, Request, StartEstimate
 from .placement import find_shortage
 from .provisioning import provide
 from .ray_internals import warnings_of_ray
@@ -186,22 +186,28 @@ def _provided(
             "on_failure is restart, but there is no storage for checkpoints; set the deployment's storage, or use fail"
         )
     deployment = replace(deployment, run=deployment.run or f"run-{uuid.uuid4().hex[:12]}")
-    require_requested_gpus(game, deployment)
-    deployment = as_saved(deployment)
+    devices = gpu_devices(game)
+    deployment = with_needed_gpus(as_saved(deployment), devices)
+    needs_shared_gpu = bool(deployment._gpu_sharers)
     absent = frozenset() if graphs is None else graphs.absent_at((deployment.persistence.resume or {}).get("time", 0))
     needed = deployment.needed(game.players, absent)
     local = nodes_to_start(deployment)
     # The CPUs of this machine are known without Ray. If they suffice, the start cost is reported before Ray starts.
     early = bool(local) and find_shortage(needed, local) is None
     if early:
+        deployment = with_shared_gpus(deployment, devices, game.players, local)
         deployment, estimate = _announced(deployment, game, moves, local, RAY_START_S)
     with ray_session(_with_needed_workers(deployment, estimate.processes, local[0]) if early else deployment):
+        if needs_shared_gpu:
+            provide_gpu(deployment, Request(gpus=SHARED_GPU), private=bool(local))
         there = provide(needed, deployment.wanted(game.players), deployment, private=bool(local))
+        deployment = with_shared_gpus(deployment, devices, game.players, there)
+        require_numbered_gpus(deployment, devices, there)
         if not early:
             deployment, estimate = _announced(deployment, game, moves, there)
         if not deployment.oversubscribe:
             require_room(estimate, ray.cluster_resources())
-        for note in gpu_notes(game, deployment, sum(node.gpus for node in there)):
+        for note in gpu_notes(game, deployment, there):
             deployment.persistence.say(note)
         yield deployment
 

@@ -18,7 +18,7 @@ import pkgutil
 import secrets
 import subprocess
 import sys
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, final
 
 _CONSTANTS = "ray._private.ray_constants"
@@ -254,6 +254,17 @@ def reference_as_bytes(reference: Any) -> Any:
     return pickled
 
 
+# --- GPUs ------------------------------------------------------------------------------------------------------------
+
+
+def show_gpus(indices: Iterable[int]) -> None:
+    """Makes only these GPUs of its node visible to a worker. The indices count the GPUs that Ray was started with."""
+    identifiers = _require(_THIS_PROCESS, "original_visible_accelerator_ids").get("GPU")
+    manager = _require("ray._private.accelerators", "get_accelerator_manager_for_resource")("GPU")
+    visible = [str(identifiers[index] if identifiers else index) for index in indices]
+    manager.set_current_process_visible_accelerator_ids(visible)
+
+
 # --- queries ---------------------------------------------------------------------------------------------------------
 
 
@@ -275,6 +286,11 @@ def is_worker() -> bool:
     """Returns whether this process runs a Ray task or actor."""
     worker_mode = _require(_WORKER, "WORKER_MODE")
     return bool(_require(_WORKER, "global_worker").mode == worker_mode)
+
+
+def session_folder() -> str:
+    """Returns the temporary folder of the Ray session on the node of this worker."""
+    return str(_require(f"{_THIS_PROCESS}.node", "get_session_dir_path")())
 
 
 def free_resources() -> dict[str, dict[str, float]]:

@@ -95,13 +95,31 @@ RAY_START_S = 3.0
 """The seconds that Ray takes to start on an otherwise idle machine."""
 
 
-def nodes_to_start(deployment: Deployment) -> list[Node]:
-    """Returns the nodes that `ray_session` will start, or an empty list if it will use an existing cluster."""
+def is_connected() -> bool:
+    """Returns whether this process has an open Ray session."""
     import ray
 
-    if ray.is_initialized() or _address(deployment) != _LOCAL:
+    return ray.is_initialized()
+
+
+def nodes_to_start(deployment: Deployment) -> list[Node]:
+    """Returns the nodes that `ray_session` will start, or an empty list if it will use an existing cluster."""
+    if is_connected() or _address(deployment) != _LOCAL:
         return []
-    return [Node(float(deployment.workers or usable_cpus()))]
+    return [Node(float(deployment.workers or usable_cpus()), float(_gpus_of_torch()))]
+
+
+def _gpus_of_torch() -> int:
+    """Returns the number of GPUs that torch can use, or 0 if this process has not imported torch."""
+    torch = sys.modules.get("torch")
+    return 0 if torch is None else int(torch.cuda.device_count())
+
+
+def may_have_gpus() -> bool:
+    """Returns whether the cluster of the open session has a GPU, or is expected to gain nodes that may have one."""
+    state = survey()
+    may_grow = state.autoscaler is not None or state.kuberay or not any(node.cpus for node in state.nodes)
+    return may_grow or any(node.gpus for node in state.nodes)
 
 
 FEW_S = 3.0
@@ -162,11 +180,13 @@ def start_head(
             patches.enter_context(ray_internals.launched_by(launcher.__file__))
         ray_internals.provide_token()
         size: dict[str, Any] = {"num_cpus": cpus or usable_cpus()}
+        if gpus := _gpus_of_torch():  # Otherwise Ray counts them with its copy of NVML's bindings.
+            size["num_gpus"] = gpus
         if (memory := limited_memory()) is not None:
             size |= {ray_internals.MEMORY_OPTION: memory[0], "object_store_memory": memory[1]}
 
         def start() -> None:
-            context: Any = ray.init(include_dashboard=False, **size, **options)
+            context: Any = ray.init(include_dashboard=False, **{**size, **options})
             make_private(Path(context.address_info["session_dir"]))  # Ray spills objects there, and keeps logs.
 
         with _environment(start_reaper(stack, driver=str(os.getpid()))):

@@ -15,7 +15,13 @@ class ClusterSection(Section):
         None, "The number of players that share an actor.", label="players per actor", ge=1
     )
     cpus: float | None = key(None, "The CPUs of each actor.", label="CPUs per actor", ge=0, allow_inf_nan=False)
-    gpus: float = key(0.0, "The GPUs of each actor.", label="GPUs per actor", ge=0, allow_inf_nan=False)
+    gpus: float | None = key(
+        None,
+        "The GPUs that each actor reserves.",
+        label="GPUs per actor",
+        ge=0,
+        allow_inf_nan=False,
+    )
     placement: Literal["default", "spread"] = key("default", "`spread` distributes the actors over the nodes.")
     labels: dict[str, str] = key({}, "The node labels that all actors require.")
     nodes: dict[str, dict[str, str]] = key({}, "Node labels by player.")

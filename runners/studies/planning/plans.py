@@ -79,6 +79,8 @@ class Plans:
             else:
                 open_keys &= {"model.step.size"} if experiment.play.exchange != "data" else set()
             content = without(written_content(experiment), *_LABELS)
+            # Whether a trial shares GPUs depends on the machine too, so it does not identify the trial.
+            content["cluster"] = content["cluster"] | {"gpus": experiment.cluster.gpus or None}
             hashes.append(_hash([content, sorted(open_keys), has_auto_moves(experiment)]))
         return hashes
 

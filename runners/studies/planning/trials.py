@@ -44,6 +44,7 @@ class Trial:
         settings: the strings `key=value` that are applied to the experiment, including the seed.
         budgets: the budgets that its derived settings must respect.
         curves: whether its derived settings include measurements during the run.
+        lacks_gpus: whether it is played without the GPUs that its experiment names.
     """
 
     number: int
@@ -54,6 +55,7 @@ class Trial:
     settings: tuple[str, ...]
     budgets: tuple[Budget, ...] = ()
     curves: bool = False
+    lacks_gpus: bool = False
 
     def __str__(self) -> str:
         settings = "".join(f"{key}={value}, " for key, value in self.values.items())

@@ -21,6 +21,7 @@ from ...experiments.derived.settings import DerivedSettings
 from ...experiments.derived.training_time import final_training_time, untrained_personal
 from ...experiments.files.loading import experiment_of
 from ...experiments.prepare import Prepared, prepare
+from ...experiments.present_gpus import without_gpus
 from ...experiments.sections.data.task import target_notice
 from ...experiments.sections.play import PlaySection
 from ..columns.run_columns import DERIVED_SETTINGS, derived_text
@@ -33,6 +34,8 @@ _GENERAL_ROWS = PlaySection().samples
 def prepare_trial(base: Mapping[str, Any], trial: Trial) -> Prepared:
     """Prepares a trial. The settings that it gives are never changed."""
     given = experiment_of(dict(base), settings=trial.settings)
+    if trial.lacks_gpus:
+        given = without_gpus(given)
 
     def adjust(ready: Prepared) -> DerivedSettings:
         derived = fitted_to_budgets(trial.budgets, ready)

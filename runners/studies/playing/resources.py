@@ -1,24 +1,38 @@
 """Divides the CPUs and GPUs of a cluster among the trials of a study."""
 
+import math
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import cache, partial
 from typing import Any
 
 from ....topology._support.ignored import warn_ignored
 from ...engines.cluster.deployment import Deployment
-from ...engines.cluster.errors import ShortageError
-from ...engines.cluster.nodes import Node, Request
+from ...engines.cluster.gpu_use import (
+    can_use_gpu,
+    highest_number,
+    needs_gpu,
+    provide_gpu,
+    with_shared_gpus,
+)
+from ...engines.cluster.nodes import SHARED_GPU, Node, Request, gpu_places
+from ...engines.cluster.placement import find_shortage
 from ...engines.cluster.provisioning import provide
-from ...engines.cluster.session import nodes
+from ...engines.cluster.session import may_have_gpus, nodes
 from ...engines.cluster.sharing import within_share
 from ...experiments.building import deployment_of
 from ...experiments.engine_settings import engine_uses
 from ...experiments.experiment import Experiment
-from ...experiments.sections.model.devices import devices_of, idle_gpu_notes
+from ...experiments.present_gpus import names_gpus, without_gpus
+from ...experiments.sections.model.devices import absent_devices, devices_of, idle_gpu_notes
 from ...experiments.sections.topology.graph import topology_graph
+from ..log import warn
 from ..planning.plans import Plans
 from ..planning.trials import Trial
+
+_GPU_TASK = Request(cpus=1.0, gpus=SHARED_GPU)
+"""The request of a trial that has networks, and no actors."""
 
 
 @dataclass(frozen=True)
@@ -27,7 +41,8 @@ class Needs:
 
     Arguments:
         cpus: the number of CPUs for the Ray task that plays the trial.
-        gpus: the number of GPUs for that task.
+        gpus: `SHARED_GPU` if that task shares a GPU, and otherwise 0.
+        numbers_gpus: whether its models name their GPUs by number, so that the task must see all GPUs of its node.
         actors: maps each resource request to the number of the trial's actors that make this request. It is None if the
             trial has no actors.
         settings: the overrides `key=value` that make its actors request these resources.
@@ -35,6 +50,7 @@ class Needs:
 
     cpus: float = 1.0
     gpus: float = 0.0
+    numbers_gpus: bool = False
     actors: Counter[Request] | None = None
     settings: tuple[str, ...] = ()
 
@@ -51,10 +67,12 @@ class Allocation:
     Arguments:
         needs: the needs of a trial, for each point that has actors or uses a GPU.
         provided: the nodes of the cluster after it has grown to meet these needs. It is empty if there are no needs.
+        lacking_gpus: the points that are played without the GPUs that they name.
     """
 
     needs: Mapping[int, Needs]
     provided: Sequence[Node]
+    lacking_gpus: Collection[int] = ()
 
     def needs_at(self, point: int) -> Needs:
         """Returns the needs of a trial at any point."""
@@ -62,34 +80,32 @@ class Allocation:
 
     def applied_to(self, trial: Trial) -> Trial:
         """Returns a trial with the settings that make its actors request their share."""
+        trial = replace(trial, lacks_gpus=trial.point in self.lacking_gpus)
         return trial.with_settings(*self.needs_at(trial.point).settings)
 
 
-def allocate(plans: Plans, trials: Sequence[Trial], *, jobs: int | None, serial: bool) -> Allocation:
+def allocate(plans: Plans, trials: Sequence[Trial], *, jobs: int | None, serial: bool, resumed: bool) -> Allocation:
     """Waits until the cluster can provide the resources of the trials, and warns of GPUs that would stay idle.
 
-    The task of a trial without actors requests one GPU if a model has the device `cuda`. `serial` trials are played in
-    this process, and have no tasks.
+    The trials with networks share the GPUs, in their actors or else in their tasks. `serial` trials are played in this
+    process, and have no tasks. The trials of a `resumed` study use the CPU if the GPUs that they name are missing.
     """
-    with_actors = experiments_with_actors(plans, trials)
-    allocation = _allocate_actors(with_actors, jobs, plans.file.planned)
-    on_gpu = {}
-    devices: set[str] = set()
-    for point in {trial.point for trial in trials}.difference(with_actors):
-        named = devices_of(plans.experiments[point])
-        if "cuda" in named and not serial:
-            on_gpu[point] = Needs(gpus=1.0)
-        else:
-            devices |= named
-    if on_gpu:
-        allocation = Allocation({**allocation.needs, **on_gpu}, _provide_gpus(min(jobs or 1, len(trials))))
+    experiments = {trial.point: plans.experiments[trial.point] for trial in trials}
+    lacks_gpus = partial(_lacks_gpus, serial=serial, on_cluster=cache(may_have_gpus))
+    lacking = [point for point, experiment in experiments.items() if resumed and lacks_gpus(experiment)]
+    if lacking:
+        warn("the study names GPUs that are not available here, so its remaining trials use the CPU")
+    experiments |= {point: without_gpus(experiments[point]) for point in lacking}
 
+    with_actors = {point: experiments[point] for point in experiments_with_actors(plans, trials)}
+    of_actors = _allocate_actors(with_actors, jobs, plans.file.planned)
+    devices = {point: devices_of(experiment) for point, experiment in experiments.items() if point not in with_actors}
     if serial:
-        for note in idle_gpu_notes(devices):
+        for note in idle_gpu_notes(set[str]().union(*devices.values())):
             warn_ignored(note)
-    elif devices and any(node.gpus for node in allocation.provided or nodes()):
-        warn_ignored("parallel trials request no GPU; set model.options.device=cuda to give each trial one")
-    return allocation
+        return replace(of_actors, lacking_gpus=lacking)
+    of_tasks = _allocate_gpu_tasks(devices, min(jobs or 1, len(trials)))
+    return Allocation({**of_actors.needs, **of_tasks.needs}, of_tasks.provided or of_actors.provided, lacking)
 
 
 def experiments_with_actors(plans: Plans, trials: Sequence[Trial]) -> dict[int, Experiment]:
@@ -98,18 +114,43 @@ def experiments_with_actors(plans: Plans, trials: Sequence[Trial]) -> dict[int, 
     return {point: experiment for point, experiment in experiments.items() if engine_uses(experiment, "cluster")}
 
 
+def _lacks_gpus(experiment: Experiment, *, serial: bool, on_cluster: Callable[[], bool]) -> bool:
+    """Returns whether an experiment names GPUs that its trials cannot get. `on_cluster` is as `may_have_gpus`."""
+    if serial and not engine_uses(experiment, "cluster"):
+        return bool(absent_devices(devices_of(experiment)))
+    return names_gpus(experiment) and not on_cluster()
+
+
+def _allocate_gpu_tasks(devices: Mapping[int, set[str]], at_once: int) -> Allocation:
+    """Lets the tasks of the trials with networks share the cluster's GPUs. `devices` has the devices of each point."""
+    neural = {point: own for point, own in devices.items() if can_use_gpu(own)}
+    if not neural:
+        return Allocation({}, ())
+    is_needed = any(map(needs_gpu, neural.values()))
+    provided = provide_gpu(Deployment(), _GPU_TASK, at_once) if is_needed else nodes()
+    if find_shortage({_GPU_TASK: 1}, provided) is not None:
+        return Allocation({}, ())
+    needs = {
+        point: Needs(gpus=SHARED_GPU, numbers_gpus=highest_number(own) is not None) for point, own in neural.items()
+    }
+    return Allocation(needs, provided)
+
+
 def _allocate_actors(with_actors: Mapping[int, Experiment], jobs: int | None, planned: int) -> Allocation:
     """Computes the cluster resources of the trials whose players run in Ray actors.
 
     A trial gets `play.workers` CPUs if that is set, and otherwise the CPUs are divided equally among the `jobs`. If
     neither is set, a trial gets one CPU for every five players, or more if the cluster would otherwise stay partly
     idle. The division is based on all `planned` trials, so that the last trials of a resumed study get no more CPUs
-    than the earlier trials did.
+    than the earlier trials did. The `gpu_places` are divided in the same way.
     """
     games = {
         point: (deployment_of(experiment), list(topology_graph(experiment)))
         for point, experiment in with_actors.items()
     }
+    devices = {point: devices_of(experiment) for point, experiment in with_actors.items()}
+    if any(deployment.gpus is None and needs_gpu(devices[point]) for point, (deployment, _) in games.items()):
+        provide_gpu(Deployment(), Request(gpus=SHARED_GPU))
     at_once = min(jobs or 1, planned)
     provided = _provide_actors(games.values(), at_once)
     needs = {}
@@ -122,7 +163,15 @@ def _allocate_actors(with_actors: Mapping[int, Experiment], jobs: int | None, pl
         else:
             wanted = sum(request.cpus * count for request, count in deployment.wanted(players).items())
             share = max(wanted, total / planned)
-        chosen = within_share(deployment, players, provided, min(share, total) or 1.0)
+        share = min(share, total) or 1.0
+        if can_use_gpu(devices[point]):  # No model is built here, so any player may have a network.
+            deployment = with_shared_gpus(deployment, {player: {"auto"} for player in players}, players, provided)
+        chosen = within_share(deployment, players, provided, share)
+        on_gpus = sum(request.shares_gpu for request in chosen.requests(players).values())
+        places = max(1, gpu_places(provided) // min(jobs or planned, planned))
+        if on_gpus > places and deployment.players_per_actor is None:
+            deployment = replace(deployment, players_per_actor=math.ceil(len(players) / places))
+            chosen = within_share(deployment, players, provided, share)
         needs[point] = _actor_needs(chosen, players)
     return Allocation(needs, provided)
 
@@ -148,17 +197,3 @@ def _provide_actors(games: Iterable[tuple[Deployment, Sequence[Any]]], at_once: 
             asked.append((needed, wanted))
             provided = provide(needed, Counter({one: n * at_once for one, n in wanted.items()}), deployment)
     return provided
-
-
-def _provide_gpus(count: int) -> Sequence[Node]:
-    """Waits until the cluster has a GPU for at least one trial, and returns the nodes of the cluster.
-
-    A cluster that can grow is asked for enough GPUs for `count` trials.
-    """
-    request = Request(cpus=1.0, gpus=1.0)
-    try:
-        return provide({request: 1}, {request: count}, Deployment())
-    except ShortageError:
-        raise ShortageError(
-            "the models have the device cuda, but no node has a GPU; add one, or set model.options.device=cpu"
-        ) from None

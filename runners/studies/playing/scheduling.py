@@ -17,9 +17,10 @@ from ....topology._support.phrases import error_text
 from ....topology._support.user_code.pickling import allow_pickling_torch_code
 from ...engines.cluster.cluster_state import survey
 from ...engines.cluster.deployment import Deployment
-from ...engines.cluster.nodes import Node, Request
+from ...engines.cluster.nodes import Node, Request, gpu_places
 from ...engines.cluster.placement import find_shortage
-from ...engines.cluster.session import nodes_to_start, ray_session
+from ...engines.cluster.session import is_connected, nodes_to_start, ray_session
+from ...engines.cluster.visible_gpus import select_all_gpus, select_one_gpu
 from ..columns.trial_results import Result
 from ..definition.study_file import StudyError
 from ..log import warn
@@ -37,7 +38,13 @@ _SURVEY_S = 2.0
 
 
 def play_all(
-    plans: Plans, trials: Sequence[Trial], measures: Mapping[str, Any], *, jobs: int | None, address: str | None
+    plans: Plans,
+    trials: Sequence[Trial],
+    measures: Mapping[str, Any],
+    *,
+    jobs: int | None,
+    address: str | None,
+    resumed: bool,
 ) -> Generator[Result]:
     """Plays the trials, and yields the result of each when it ends.
 
@@ -49,8 +56,9 @@ def play_all(
     Arguments:
         plans: the stage of the study to which the trials belong.
         measures: the entries of `StudyFile.measure`, or Python objects in their place.
-        jobs: the maximum number of parallel trials, or None for one per CPU.
+        jobs: the maximum number of parallel trials, or None for one per CPU and at most eight per GPU.
         address: the address of a Ray cluster; see `Deployment`.
+        resumed: whether the study has been played before, possibly with other GPUs; see `allocate`.
 
     Raises:
         StartError: there is no cluster at the address, or it does not grow in time.
@@ -58,14 +66,18 @@ def play_all(
     """
     local_jobs = min(jobs or usable_cpus(), len(trials))
     if local_jobs <= 1 and not joins_cluster(address, jobs, trials):
-        yield from _play_here(plans, trials, measures, jobs=jobs, address=address)
+        yield from _play_here(plans, trials, measures, jobs=jobs, address=address, resumed=resumed)
         return
     definitions = script_definitions(repr([plans.base, {one for trial in trials for one in trial.settings}]))
     _require_portable({f"the study metric {name!r}": entry for name, entry in measures.items()} | definitions)
     workers = None if experiments_with_actors(plans, trials) else local_jobs
+    has_own_session = not is_connected()
     with ray_session(Deployment(address, workers=workers)):
-        backlog = Backlog(trials, partial(allocate, plans, jobs=jobs, serial=False))
-        launch = _launcher(plans, measures, definitions)
+        backlog = Backlog(trials, partial(allocate, plans, jobs=jobs, serial=False, resumed=resumed))
+        # CUDA binds a process to the GPUs that it saw first, and keeps their memory. Such a process may play further
+        # trials only if it ends with the study, and if nothing that needs other GPUs can take it over.
+        is_uniform = not any(needs.numbers_gpus or needs.actors for needs in backlog.allocation.needs.values())
+        launch = _launcher(plans, measures, definitions, reuses_gpu_workers=has_own_session and is_uniform)
         yield from _TaskQueue(backlog, launch, jobs, local_jobs).results()
 
 
@@ -91,13 +103,19 @@ def _require_portable(objects: Mapping[str, Any]) -> None:
 
 
 def _play_here(
-    plans: Plans, trials: Sequence[Trial], measures: Mapping[str, Any], *, jobs: int | None, address: str | None
+    plans: Plans,
+    trials: Sequence[Trial],
+    measures: Mapping[str, Any],
+    *,
+    jobs: int | None,
+    address: str | None,
+    resumed: bool,
 ) -> Generator[Result]:
     """Plays trials one after another in this process. Ray is needed only for their actors."""
     with contextlib.ExitStack() as stack:
         if experiments_with_actors(plans, trials):
             stack.enter_context(ray_session(Deployment(address, workers=None)))
-        backlog = Backlog(trials, partial(allocate, plans, jobs=jobs, serial=True))
+        backlog = Backlog(trials, partial(allocate, plans, jobs=jobs, serial=True, resumed=resumed))
         while backlog.waiting:
             backlog.fit_to_cluster()
             trial = backlog.waiting.popleft()
@@ -106,7 +124,9 @@ def _play_here(
                 yield result
 
 
-def _launcher(plans: Plans, measures: Mapping[str, Any], definitions: Mapping[str, Any]) -> _Launch:
+def _launcher(
+    plans: Plans, measures: Mapping[str, Any], definitions: Mapping[str, Any], *, reuses_gpu_workers: bool
+) -> _Launch:
     """Sends what all trials share to the cluster once, and returns a function that starts a trial."""
     import ray
     from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
@@ -114,7 +134,11 @@ def _launcher(plans: Plans, measures: Mapping[str, Any], definitions: Mapping[st
     curves = plans.file.curves
     folder = os.getcwd()
 
-    def play_remote_trial(shared: bytes, trial: Trial) -> Result:
+    def play_remote_trial(shared: bytes, trial: Trial, needs: Needs) -> Result:
+        if needs.numbers_gpus:
+            select_all_gpus()
+        elif needs.gpus:
+            select_one_gpu()
         limit_process_threads(1)  # The limit of `play_trial` misses the libraries that a trial loads itself.
         node_id = ray.get_runtime_context().get_node_id()
         try:
@@ -126,18 +150,19 @@ def _launcher(plans: Plans, measures: Mapping[str, Any], definitions: Mapping[st
 
     @cache
     def task(gpus: float) -> Any:
-        # Ray's own retries would be silent, and would miss a trial that has lost only an actor. CUDA binds a process to
-        # its first GPU and keeps the memory, so a process with a GPU plays only one trial.
-        return ray.remote(max_retries=0, num_gpus=gpus, max_calls=1 if gpus else 0)(trusting(play_remote_trial))
+        # Ray's own retries would be silent, and would miss a trial that has lost only an actor.
+        most_calls = 1 if gpus and not reuses_gpu_workers else 0
+        return ray.remote(max_retries=0, num_gpus=gpus, max_calls=most_calls)(trusting(play_remote_trial))
 
     pickled = ray.cloudpickle.dumps((definitions, dict(plans.base), dict(measures)))  # type: ignore[no-untyped-call]
     sent = ray.put(pickled)
 
     def launch(trial: Trial, needs: Needs, node_id: str | None) -> Any:
-        # A soft affinity waits for the node, unless that is lost.
-        place = None if node_id is None else NodeAffinitySchedulingStrategy(node_id, soft=True)
+        place: Any = "SPREAD" if needs.gpus else None
+        if node_id is not None:
+            place = NodeAffinitySchedulingStrategy(node_id, soft=True)  # It waits for the node, unless that is lost.
         sized = task(needs.gpus).options(name="play_trial", num_cpus=needs.cpus, scheduling_strategy=place)
-        return sized.remote(sent, trial)
+        return sized.remote(sent, trial, needs)
 
     return launch
 
@@ -145,7 +170,8 @@ def _launcher(plans: Plans, measures: Mapping[str, Any], definitions: Mapping[st
 class _TaskQueue:
     """Starts trials as Ray tasks in their order, at most `jobs` at a time.
 
-    Without `jobs`, the limit is the largest number of CPUs that the cluster has had, and at least `least_jobs`.
+    Without `jobs`, the limit is the largest number of CPUs that the cluster has had, and at least `least_jobs`. The
+    processes that share GPUs are then also limited to `gpu_places`.
 
     If any trial has actors or a GPU, a further trial starts only when its resources are free. Otherwise Ray schedules
     the tasks by their resources, and pending tasks make an autoscaler add nodes.
@@ -217,6 +243,10 @@ class _TaskQueue:
         if backlog.is_last_attempt(backlog.waiting[0]):
             return False
         demand = self._taken + backlog.next_needs.demand
+        on_gpus = sum(count for request, count in demand.items() if request.shares_gpu)
+        adds_to_gpus = any(request.shares_gpu for request in backlog.next_needs.demand)
+        if self._jobs is None and adds_to_gpus and on_gpus > gpu_places(self._nodes):
+            return False
         return not backlog.allocation.needs or find_shortage(demand, self._nodes) is None
 
 

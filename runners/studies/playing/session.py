@@ -126,7 +126,9 @@ class Session:
                 yield trial.failure(_NO_CANDIDATE)
             else:
                 playable.append(trial)
-        yield from play_all(plans, playable, self.plan.request.measures, jobs=self.jobs, address=self.address)
+        request = self.plan.request
+        resumed = request.resumed or bool(self.plan.stored_rows)
+        yield from play_all(plans, playable, request.measures, jobs=self.jobs, address=self.address, resumed=resumed)
 
     def _keep(self, folder: RunPath, plans: Plans, finished: list[Result], result: Result) -> None:
         inputs = plans.inputs_at(result["row"]["point"])

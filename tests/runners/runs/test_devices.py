@@ -3,6 +3,7 @@
 import warnings
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 
 import numpy as np
 import pytest
@@ -11,14 +12,20 @@ torch = pytest.importorskip("torch")
 
 from nashgossip.agents.models.neural import FlowModel, devices  # noqa: E402
 from nashgossip.games import PlayerSpec, Space, Variable  # noqa: E402
-from nashgossip.runners import load_experiment, run_experiment  # noqa: E402
+from nashgossip.runners import load_experiment, read_run, run_experiment  # noqa: E402
 from nashgossip.runners.audits.audit import audit_run  # noqa: E402
 from nashgossip.runners.engines.cluster.deployment import Deployment, Resources  # noqa: E402
-from nashgossip.runners.engines.cluster.gpu_use import gpu_notes, require_requested_gpus  # noqa: E402
+from nashgossip.runners.engines.cluster.gpu_use import gpu_devices, gpu_notes, with_shared_gpus  # noqa: E402
+from nashgossip.runners.engines.cluster.nodes import Node  # noqa: E402
 from nashgossip.runners.experiments.building import build_game  # noqa: E402
 from nashgossip.runners.experiments.files.loading import experiment_of  # noqa: E402
 from nashgossip.runners.experiments.prepare import prepare  # noqa: E402
-from nashgossip.runners.experiments.sections.model.devices import device_notes, devices_of, idle_gpu_notes  # noqa: E402
+from nashgossip.runners.experiments.sections.model.devices import (  # noqa: E402
+    device_notes,
+    devices_of,
+    idle_gpu_notes,
+    on_present_devices,
+)
 from nashgossip.runners.runs.trained.generate import generate  # noqa: E402
 from nashgossip.runners.studies.run import study  # noqa: E402
 
@@ -76,22 +83,27 @@ def test_study_reports_a_gpu_without_cuda_support_once(flows, monkeypatch):
 
 
 def test_notices_of_idle_gpus_on_a_cluster(flows):
-    auto, cpu = game_on(flows, "auto"), game_on(flows, "cpu")
-    assert gpu_notes(auto, Deployment(), 1) == [
-        "no actor requests a GPU of the cluster; for the neural models, set cluster.gpus"
-    ]
-    assert "reserved for player 0 stay idle" in gpu_notes(cpu, Deployment(players={"0": Resources(gpus=1)}), 2)[0]
+    def notes(game, deployment, gpus):
+        nodes = [Node(2.0, gpus)]
+        return gpu_notes(game, with_shared_gpus(deployment, gpu_devices(game), game.players, nodes), nodes)
+
+    auto = game_on(flows, "auto")
+    cpu = game_on(flows, "cpu")
     ring = build_game(load_experiment("ring"))
-    assert "their models use the CPU" in gpu_notes(ring, Deployment(gpus=0.1), 1)[0]
-    for game, requested, gpus in ((auto, 0.5, 1), (auto, 1, 8), (auto, 0, 0), (ring, 0, 1)):
-        assert gpu_notes(game, Deployment(gpus=requested), gpus) == []
+    first_reserves = Deployment(players={"0": Resources(gpus=1)})
+    assert "no GPU is shared with player 1" in notes(auto, first_reserves, 1)[0]
+    assert "reserved for player 0 stay idle" in notes(cpu, first_reserves, 2)[0]
+    assert "their models use the CPU" in notes(ring, Deployment(gpus=0.1), 1)[0]
+    assert notes(auto, first_reserves, 2) == []
+    for game, requested, gpus in ((auto, None, 1), (auto, None, 0), (auto, 0.5, 1), (auto, 0, 1), (ring, None, 1)):
+        assert notes(game, Deployment(gpus=requested), gpus) == []
 
 
-def test_cuda_without_a_requested_gpu_is_refused_before_ray_starts(flows):
-    game = game_on(flows, "cuda")
-    require_requested_gpus(game, Deployment(gpus=0.5))
-    with pytest.raises(ValueError, match="device of player 0, 1 is cuda, but an actor that requests no GPU sees none"):
-        next(iter(prepare(experiment_of(flows, settings=["runner=ray", "on_failure=fail"]), game=game).playthrough()))
+@pytest.mark.parametrize(("device", "gpus"), [("cuda", 0), ("cuda:1", 0.5), ("cuda:2", 2)])
+def test_device_beyond_the_requested_gpus_is_refused_before_ray_starts(flows, device, gpus):
+    experiment = experiment_of(flows, settings=["runner=ray", "on_failure=fail", f"cluster.gpus={gpus}"])
+    with pytest.raises(ValueError, match=f"device of player 0 is {device}, .* cluster.gpus"):
+        next(iter(prepare(experiment, game=game_on(flows, device)).playthrough()))
 
 
 def test_driver_builds_no_model_on_the_device_of_the_players(flows):
@@ -119,5 +131,48 @@ def test_stored_cuda_run_is_evaluated_on_the_cpu(flows):
     assert audit.notes[-1].endswith("so the models use the CPU.")
     assert audit.settings["model"]["options"]["device"] == "cuda"
     assert "report.html" in command("report", run)
-    assert "resume it on a machine that has it" in command("resume", run, "--moves", 2, status=2)
-    assert (run / "summary.json").is_file()
+    assert command("resume", run, "--moves", 2).count("so the models use the CPU") == 1
+    extended = read_run(run)
+    assert extended.ended
+    assert (extended.experiment.play.moves, extended.experiment.model.options["device"]) == (2, "cuda")
+
+
+@pytest.mark.slow
+def test_stored_cuda_run_is_forked_on_the_cpu(flows, capsys):
+    run = run_experiment(flows, ["model.options.device=cpu"], out="run", progress=False).path
+    file = run / "experiment.yaml"
+    file.write_text(file.read_text().replace("device: cpu", "device: cuda:1"))
+    with read_run(run).fork({"play.moves": 2}, progress=False) as branch:
+        assert len(branch.advance(moves=1).generate("0", rows=5)) == 5
+    assert capsys.readouterr().err.count("played on cuda:1, which is not available here") == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("runner", "jobs"), [("rounds", 1), ("rounds", 2), ("ray", 1)])
+def test_cuda_study_is_resumed_on_the_cpu(flows, runner, jobs, caplog):
+    settings = {"model.options.device": "cpu", "play.runner": runner, "play.mode": "synchronous"}
+    if runner == "ray":
+        settings["cluster.players_per_actor"] = 2
+
+    def interrupt(row):
+        raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        study({"experiment": flows, "set": settings, "seeds": 1 + jobs}, out="study", jobs=1, on_trial=interrupt)
+    for file in (Path("study/study.yaml"), Path("study/played.yaml")):
+        file.write_text(file.read_text().replace("device: cpu", "device: cuda"))
+    found = study("study", jobs=jobs)
+    assert (len(found.table), found.failed) == (1 + jobs, 0)
+    assert caplog.text.count("its remaining trials use the CPU") == 1
+
+
+def test_default_device_of_a_users_model_is_replaced_too(flows):
+    experiment = load_experiment(
+        flows | {"model": {"kind": on_cuda, "players": {"1": {"options": {"device": "cuda:3"}}}}}
+    )
+    assert devices_of(experiment) == {"cuda", "cuda:3"}
+    assert devices_of(on_present_devices(experiment)[0]) == {"cpu"}
+
+
+def on_cuda(space, device="cuda"):
+    return FlowModel(space, device=device)

@@ -193,7 +193,7 @@ def test_a_release_that_is_lost_is_not_drawn_again(draws):
     assert len(draws) == PLAYERS
     assert json.loads(Path("run/summary.json").read_text("utf-8"))["privacy"]["epsilon_max"] == 1.0
     with pytest.raises(PrivacyError, match="its experiment was prepared with new releases"):
-        Session(prepare(load_experiment("plan.yaml")), Run.existing("run"), None).restore(changed=False)
+        Session(prepare(load_experiment("plan.yaml")), Run.existing("run"), None).restore(changed=None)
 
 
 def test_a_run_at_a_url_uploads_its_releases_before_play(tmp_path):

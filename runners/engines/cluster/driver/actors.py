@@ -37,9 +37,11 @@ from ....storage.checkpoints import CheckpointError
 from ..capacity import equal_share, start_limit
 from ..cluster_state import survey
 from ..errors import CHECK_CLUSTER, StartError, StoreError, named
-from ..nodes import RESOLUTION
+from ..gpu_use import gpu_devices, highest_number
+from ..nodes import RESOLUTION, Request
 from ..provisioning import turn_to_start
 from ..ray_internals import reference_as_bytes
+from ..visible_gpus import after_selecting, select_all_gpus, select_one_gpu
 from .layout import Layout
 from .watchdog import PULSE_GROUP, Watchdog
 
@@ -113,15 +115,14 @@ class ActorPool:
         self._class = ray.remote(concurrency_groups={PULSE_GROUP: 1})(PlayerActor)  # type: ignore[call-overload]
         self.handles: dict[int, Any] = {}
         self._plans: dict[int, Any] = {}  # references that keep large plans in the object store, for restarts
-        requests = self._deployment.requests(layout.game.players)
+        self._devices = gpu_devices(layout.game)
+        requests = {index: self._request_of(index) for index in layout.indices}
         share = RESOLUTION
         if self._deployment.cpus is None:
             cluster = survey()
             share = equal_share(requests.values(), cluster.nodes, reserve=cluster.autoscaler is None)
-        self._requests = {
-            index: replace(request, cpus=share) if request.cpus == RESOLUTION else request
-            for index, request in requests.items()
-        }
+        self._requests = {index: _with_cpus(request, share) for index, request in requests.items()}
+        self._reserves_gpus = any(request.reserves_gpus for request in requests.values())
 
     def __enter__(self) -> ActorPool:
         return self
@@ -187,13 +188,20 @@ class ActorPool:
                     "node, and continue with `nashgossip resume`"
                 )
             time.sleep(_RETRY_S / 10)
-        for index in new:
+        # Actors with a GPU fit on fewer nodes, whose CPUs the other actors must not take first.
+        for index in sorted(new, key=lambda index: not self._requests[index].gpus):
             finder = partial(find_actor, namespace, run)
             plan: Any = Compact(self.layout.plan(index, find=finder, put=ray.put, restarted=was_restarted))
-            if plan.nbytes > LARGE / 2:  # Ray discards large arguments, and could then not restart the actor.
+            select = self._gpu_selection(index)
+            # Ray discards large arguments, and could then not restart the actor. It also unpickles arguments at once,
+            # which may initialise CUDA.
+            if plan.nbytes > LARGE / 2 or select is not None:
                 self._plans[index] = ray.put(plan)
                 plan = reference_as_bytes(self._plans[index])
-            self.handles[index] = self._class.options(**self._options(index)).remote(partial(fetch_plan, plan))
+            fetch: Callable[[], Any] = partial(fetch_plan, plan)
+            if select is not None:
+                fetch = partial(after_selecting, select, fetch)
+            self.handles[index] = self._class.options(**self._options(index)).remote(fetch)
 
     def end(self, index: int) -> None:
         """Kills one actor permanently."""
@@ -208,6 +216,22 @@ class ActorPool:
         actors: list[Any] = list_named_actors(all_namespaces=True)
         names = {actor["name"] for actor in actors if actor["namespace"] == self._deployment.namespace}
         return [index for index in indices if f"{self._deployment.run}/{index}" in names]
+
+    def _request_of(self, index: int) -> Request:
+        """Returns the request of an actor, which shares a GPU if one of its players does."""
+        players = self.layout.hosted_by(index)
+        sharers = (player for player in players if player in self._deployment._gpu_sharers)
+        return self._deployment.request_of(next(sharers, players[0]))
+
+    def _gpu_selection(self, index: int) -> Callable[[], None] | None:
+        """Returns the function with which an actor selects its GPUs, or None if it keeps those that Ray gives it."""
+        if not self._requests[index].shares_gpu:
+            return None
+        devices = [device for player in self.layout.hosted_by(index) for device in self._devices.get(player, ())]
+        if highest_number(devices) is not None:
+            return select_all_gpus
+        # An actor cannot see the reservation of another one that starts later.
+        return None if self._reserves_gpus else select_one_gpu
 
     def _options(self, index: int) -> dict[str, Any]:
         deployment = self._deployment
@@ -224,7 +248,7 @@ class ActorPool:
             options["label_selector"] = dict(own.labels)
         if own.memory:
             options["memory"] = int(own.memory)
-        if deployment.placement == "spread":
+        if deployment.placement == "spread" or own.shares_gpu:
             options["scheduling_strategy"] = "SPREAD"
         return options
 
@@ -362,6 +386,16 @@ class ActorPool:
             if self.layout.synchronous:
                 raise Rollback from error
             raise Lost(index, error, lives=True) from error  # If the process is dead, the next call detects it.
+
+
+def _with_cpus(request: Request, share: float) -> Request:
+    """Replaces the placeholder for an equal share of the CPUs.
+
+    An actor that shares a GPU reserves no CPU, so that it and its replacements fit on any node with a GPU.
+    """
+    if request.cpus != RESOLUTION:
+        return request
+    return replace(request, cpus=0.0 if request.shares_gpu else share)
 
 
 def ready_of(calls: Iterable[Any], count: int, seconds: float) -> list[Any]:

@@ -1,12 +1,12 @@
 """Checks whether the compute devices (CPU or GPU) requested by an experiment's models are available."""
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from importlib.util import find_spec
 from typing import Any
 
 from .....games.model_traits import is_accelerator
-from ...experiment import Experiment, ExperimentError, with_keys
+from ...experiment import Experiment, with_keys
 from .entries import all_generators_of
 from .kinds import find_kind
 
@@ -33,36 +33,35 @@ def on_present_devices(experiment: Experiment) -> tuple[Experiment, list[str]]:
     Returns the changed experiment and a list of notes. The list has one note if a device was replaced, and is otherwise
     empty.
     """
-    absent = _absent(devices_of(experiment))
+    absent = absent_devices(devices_of(experiment))
     if not absent:
         return experiment, []
+    note = f"the run was played on {', '.join(absent)}, which is not available here, so the models use the CPU"
+    return on_cpu(experiment, absent), [note]
 
-    def on_cpu(section: Any) -> Any:
+
+def on_cpu(experiment: Experiment, devices: Collection[str]) -> Experiment:
+    """Returns an experiment whose models use the CPU in place of these devices."""
+
+    def replaced(section: Any) -> Any:
         if not isinstance(section, dict):
             return section
-        return {key: "cpu" if key == "device" and value in absent else on_cpu(value) for key, value in section.items()}
+        section = {key: replaced(value) for key, value in section.items()}
+        if _device_of(section) in devices:
+            return section | {"options": {**(section.get("options") or {}), "device": "cpu"}}
+        return section
 
     model = experiment.model
-    personal = model.personal.model_copy(update={"options": on_cpu(model.personal.options)})
-    note = f"the run was played on {', '.join(absent)}, which is not available here, so the models use the CPU"
-    return with_keys(
-        experiment, "model", options=on_cpu(model.options), players=on_cpu(model.players), personal=personal
-    ), [note]
-
-
-def require_devices(experiment: Experiment) -> None:
-    """Raises `ExperimentError` if this process lacks an accelerator that the models name."""
-    if absent := _absent(devices_of(experiment)):
-        raise ExperimentError(
-            f"the run is played on {absent[0]}, which is not available here; resume it on a machine that has it"
-        )
+    common = replaced({"kind": model.kind, "options": model.options})
+    personal = model.personal.model_copy(update=replaced({"options": model.personal.options}))
+    return with_keys(experiment, "model", options=common["options"], players=replaced(model.players), personal=personal)
 
 
 def device_notes(experiment: Experiment, *, in_process: bool) -> list[str]:
     """Returns the notes on idle or missing accelerators that are shown before a run."""
     if in_process:
         return idle_gpu_notes(devices_of(experiment))
-    if experiment.data.distil and (absent := _absent(devices_of(experiment))):
+    if experiment.data.distil and (absent := absent_devices(devices_of(experiment))):
         return [f"the classifiers of data.distil were trained on the CPU, because the driver has no {absent[0]}"]
     return []
 
@@ -80,7 +79,7 @@ def idle_gpu_notes(devices: set[str]) -> list[str]:
     return [f"the GPU {idle[0]} stays idle; name it in a model's option `device`"] if idle else []
 
 
-def _absent(devices: Iterable[str]) -> list[str]:
+def absent_devices(devices: Iterable[str]) -> list[str]:
     """Returns the accelerators among the devices that this process cannot use."""
     named = sorted(filter(is_accelerator, devices))
     if not named or find_spec("torch") is None:
@@ -88,3 +87,11 @@ def _absent(devices: Iterable[str]) -> list[str]:
     from .....agents.models.neural.devices import is_present
 
     return [device for device in named if not is_present(device)]
+
+
+def _device_of(section: Mapping[str, Any]) -> str | None:
+    """Returns the device in the `options` of a model's section, or else the default of its `kind`."""
+    options = section.get("options") or {}
+    with suppress(ValueError, TypeError, LookupError, AttributeError):  # A personal model has other kinds.
+        return str(options["device"]) if "device" in options else find_kind(section["kind"]).device(options)
+    return None

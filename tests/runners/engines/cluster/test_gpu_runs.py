@@ -46,26 +46,18 @@ def test_driver_without_a_gpu_plays_a_cuda_run(logical_gpu, tmp_path):
         "cluster": {"players_per_actor": 2},
     }
     run = ["run", write_yaml(tmp_path / "gpu.yaml", experiment), "--trust", "on_gpu"]
-    said = command(*run)
-    assert "no actor requests a GPU of the cluster; for the neural models, set cluster.gpus" in said
-    assert "set cluster.gpus" in command(*run, "--set", "model.options.device=cuda", status=2)
-    said = command(*run, "--set", "model.options.device=cuda", "--set", "cluster.gpus=1", "--out", "cuda")
-    assert "no actor requests" not in said
-    assert read_run("cuda").ended
-    assert not (tmp_path / "on_gpu.py.refused").exists()
+    run += ["--set", "model.options.device=cuda"]
+    assert "cluster.gpus" in command(*run, "--set", "cluster.gpus=0", status=2)
+    command(*run, "--out", "shared")
+    command(*run, "--set", "cluster.gpus=1", "--out", "reserved")
+    assert read_run("shared").ended
+    assert "use the CPU" not in command("resume", "reserved", "--moves", 4)
 
-
-@pytest.mark.exhaustive
-def test_parallel_trials_on_cuda_each_get_a_gpu(logical_gpu, tmp_path):
-    (tmp_path / "on_gpu.py").write_text(MODULE)
-    write_rows(tmp_path / "rows.npz")
-    experiment = {
-        "topology": {"generator": "complete", "arguments": {"n": 2}},
-        "data": {"source": "npz", "file": "rows.npz"},
-        "model": {"kind": "on_gpu:model", "options": {"device": "cuda"}},
-        "play": {"runner": "rounds", "moves": 2, "samples": 20, "measure": 20},
-    }
-    source = write_yaml(tmp_path / "gpu.yaml", experiment)
-    said = command("study", source, "--trust", "on_gpu", "--set", "seeds=2", "--jobs", "2")
-    assert "request no GPU" not in said
+    ray.shutdown()
+    ray.init("local", num_cpus=1, num_gpus=0, include_dashboard=False, object_store_memory=100_000_000)
+    assert "no node has a GPU" in command(*run, status=2)
+    for name in ("shared", "reserved"):
+        assert command("resume", name, "--moves", 5).count("so the models use the CPU") == 1
+        assert read_run(name).ended
+    assert read_run("reserved").experiment.cluster.gpus == 1
     assert not (tmp_path / "on_gpu.py.refused").exists()

@@ -120,7 +120,7 @@ def test_a_resumed_run_frees_the_messages_of_its_checkpoint(
     monkeypatch.setattr(Recorder, "write", watched_write)
     with optional_display(wanted=False) as progress:
         session = Session(prepare(load_stored(run.folder, ["moves=5"])), run, progress)
-        session.restore(changed=True)
+        session.restore(changed=session.ready.experiment)
         assert loaded[-1]() is not None
         session.play()
     assert list(is_held) == [3, 4, 5]

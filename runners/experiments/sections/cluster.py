@@ -16,11 +16,7 @@ class ClusterSection(Section):
     )
     cpus: float | None = key(None, "The CPUs of each actor.", label="CPUs per actor", ge=0, allow_inf_nan=False)
     gpus: float | None = key(
-        None,
-        "The GPUs that each actor reserves.",
-        label="GPUs per actor",
-        ge=0,
-        allow_inf_nan=False,
+        None, "The GPUs that each actor reserves.", label="GPUs per actor", ge=0, allow_inf_nan=False
     )
     placement: Literal["default", "spread"] = key("default", "`spread` distributes the actors over the nodes.")
     labels: dict[str, str] = key({}, "The node labels that all actors require.")

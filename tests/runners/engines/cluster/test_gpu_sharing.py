@@ -212,3 +212,11 @@ def test_a_study_on_its_own_connection_reuses_one_process_for_each_gpu(raylets, 
     content = {"experiment": experiment(folder, 2), "set": {"play.runner": "rounds"}, "seeds": 6}
     play_study(folder, content, address=cluster.address)
     assert visible(folder) == ["0", "1"]
+
+
+@pytest.mark.slow
+def test_a_local_ray_has_the_gpus_that_torch_counts(folder, monkeypatch):
+    torch = pytest.importorskip("torch")
+    monkeypatch.setattr(torch.cuda, "device_count", lambda: 2)
+    play(folder, 2)
+    assert visible(folder) == ["0", "1"]

@@ -10,6 +10,7 @@ import pytest
 
 torch = pytest.importorskip("torch")
 
+from nashgossip import start  # noqa: E402
 from nashgossip.agents.models.neural import FlowModel, devices  # noqa: E402
 from nashgossip.games import PlayerSpec, Space, Variable  # noqa: E402
 from nashgossip.runners import load_experiment, read_run, run_experiment  # noqa: E402
@@ -138,13 +139,12 @@ def test_stored_cuda_run_is_evaluated_on_the_cpu(flows):
 
 
 @pytest.mark.slow
-def test_stored_cuda_run_is_forked_on_the_cpu(flows, capsys):
+def test_stored_cuda_run_is_forked_on_the_cpu(flows, caplog):
     run = run_experiment(flows, ["model.options.device=cpu"], out="run", progress=False).path
     file = run / "experiment.yaml"
     file.write_text(file.read_text().replace("device: cpu", "device: cuda:1"))
-    with read_run(run).fork({"play.moves": 2}, progress=False) as branch:
-        assert len(branch.advance(moves=1).generate("0", rows=5)) == 5
-    assert capsys.readouterr().err.count("played on cuda:1, which is not available here") == 1
+    assert start(run, settings={"play.moves": 2}, progress=False).finish().ended
+    assert caplog.text.count("played on cuda:1, which is not available here") == 1
 
 
 @pytest.mark.slow

@@ -16,6 +16,7 @@ from nashgossip.runners import run_experiment, study
 from nashgossip.runners.engines.cluster.deployment import Deployment, Resources
 from nashgossip.runners.engines.cluster.errors import ShortageError
 from nashgossip.runners.engines.cluster.gpu_use import with_shared_gpus
+from nashgossip.runners.engines.cluster.idle import end_idle_actors
 from nashgossip.runners.engines.cluster.nodes import PROCESSES_PER_GPU, Node
 
 from ....ray_runs import wait_until
@@ -52,6 +53,13 @@ def folder(tmp_path, monkeypatch):
     monkeypatch.delenv("CUDA_VISIBLE_DEVICES", raising=False)
     (tmp_path / "seen").mkdir()
     return tmp_path / "seen"
+
+
+@pytest.fixture
+def pausing(raylets):
+    """Ends the actors of a paused game before their cluster ends."""
+    yield
+    end_idle_actors()
 
 
 def experiment(folder, players):
@@ -156,33 +164,35 @@ def test_reserved_gpus_are_not_shared(raylets, folder):
 
 @pytest.mark.slow
 @pytest.mark.kills
+@pytest.mark.usefixtures("pausing")
 def test_a_replacement_and_a_fork_get_their_gpus(raylets, folder):
     raylets(workers=0).add(cpus=2, gpus=2)
-    with start(folder, 2) as game:
-        game.advance(moves=1)
-        before = reports(folder)
-        os.kill(next(process for process in before if before[process]["gpus"] == "1"), signal.SIGKILL)
-        game.advance(moves=1)
-        assert visible(folder) == ["0", "1"]
-        with game.fork() as branch:
-            branch.advance(moves=1)
-            assert visible(folder) == ["0", "1"]
-            game.advance(moves=1)
-            assert visible(folder) == ["0", "1"]
+    game = start(folder, 2)
+    game.advance(moves=1)
+    before = reports(folder)
+    os.kill(next(process for process in before if before[process]["gpus"] == "1"), signal.SIGKILL)
+    game.advance(moves=1)
+    assert visible(folder) == ["0", "1"]
+    branch = game.fork()
+    branch.advance(moves=1)
+    assert visible(folder) == ["0", "1"]
+    game.advance(moves=1)
+    assert visible(folder) == ["0", "1"]
 
 
 @pytest.mark.slow
 @pytest.mark.kills
+@pytest.mark.usefixtures("pausing")
 def test_networks_stay_on_the_nodes_with_gpus_when_one_is_lost(raylets, folder):
     cluster = raylets(workers=1, cpus=8)
     kept = cluster.add(cpus=1, gpus=1)
     lost = cluster.add(cpus=1, gpus=1)
-    with start(folder, 4) as game:
-        game.advance(moves=1)
-        assert Counter(report["node"] for report in reports(folder).values()) == {kept: 2, lost: 2}
-        cluster.kill(lost)
-        game.advance(moves=1)
-        assert [(report["node"], report["gpus"]) for report in reports(folder).values()] == [(kept, "0")] * 4
+    game = start(folder, 4)
+    game.advance(moves=1)
+    assert Counter(report["node"] for report in reports(folder).values()) == {kept: 2, lost: 2}
+    cluster.kill(lost)
+    game.advance(moves=1)
+    assert [(report["node"], report["gpus"]) for report in reports(folder).values()] == [(kept, "0")] * 4
 
 
 @pytest.mark.slow

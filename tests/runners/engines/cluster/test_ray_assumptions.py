@@ -11,6 +11,8 @@ Each entry gives the assumption, its place in the source of Ray 2.60, and what d
 - An actor knows that it was restarted (runtime_context.py), and continues without a call from the driver.
 - Calls to an asynchronous actor may overtake each other (actor.py), so the driver numbers the steps of a round.
 - A process without a GPU request sees all GPUs unless RAY_ACCEL_ENV_VAR_OVERRIDE_ON_ZERO is 1 (_private/utils.py).
+- A fraction of a GPU goes to the fullest device that has room, and a worker keeps the devices that its node was started
+  with (_private/worker.py). Workers that share GPUs therefore select their own; see test_gpu_sharing.py.
 - `RAY_worker_niceness` is the niceness of workers, 15 by default (_private/ray_constants.py).
 - `RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER=0` gives a node the address 127.0.0.1 (_private/services.py), which keeps a local
   session unreachable from other machines.

@@ -46,6 +46,8 @@ _ATTRIBUTES: dict[type, str] = {
 _COMPILED = 1 << 8
 """The bit of `type.__flags__` that marks a compiled class."""
 
+_GPU = re.compile(r"(cuda|mps)(:\d+)?")
+
 _LOADERS = re.compile(r"\b(__import__|exec|(exec|import|run)_module|run_path|sys modules|sys path)\b")
 
 
@@ -133,14 +135,21 @@ def _references(code: types.CodeType, namespace: dict[str, Any]) -> Iterator[Any
             is_users_module = isinstance(value, types.ModuleType) and is_users(value.__name__)
             if is_users_module and following.opname == "LOAD_ATTR":
                 value = vars(value).get(following.argval, value)
-            yield value
+            yield _on_cpu(value)
     for constant in code.co_consts:
         if isinstance(constant, types.CodeType):
             yield from _references(constant, namespace)
 
 
 def _definitions(namespace: Any) -> dict[str, Any]:
-    return {name: namespace[name] for name in sorted(namespace) if not _BOOKKEEPING.fullmatch(name)}
+    return {name: _on_cpu(namespace[name]) for name in sorted(namespace) if not _BOOKKEEPING.fullmatch(name)}
+
+
+def _on_cpu(value: Any) -> Any:
+    """Replaces a GPU by the CPU, because a variable such as `"cuda" if available else "cpu"` depends on the machine."""
+    if type(value) is str and _GPU.fullmatch(value):
+        return "cpu"
+    return value
 
 
 def _of_instance(value: Any) -> list[Any]:
@@ -164,6 +173,8 @@ def _of_instance(value: Any) -> list[Any]:
             for name, one in vars(value).items()
         ]
 
+    if is_instance(value, "torch", "device"):
+        value = type(value)(_on_cpu(str(value)))
     reducer = Pickler.dispatch_table.get(type(value))
     reduced: Any = reducer(value) if reducer else value.__reduce_ex__(4)
     if isinstance(reduced, str):  # It is pickled by name, like a cached or a compiled function.

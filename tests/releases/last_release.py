@@ -4,16 +4,13 @@ from .recorded import RECORDED
 
 LAST = RECORDED / "0.11.0"
 
-COMMIT = "06947ab5"
+COMMIT = "b2311582"
 """The newest release that has a folder among the published ones."""
 
 BREAKS = {}
 """The reason for each deliberate break, and what it breaks."""
 
-STOPPED = {
-    "functions_on_messages.py": "unscaled",
-    "own-finished-send": "unscaled",
-}
+STOPPED = {}
 """The examples, programs and stored functions that a deliberate break stops, with a part of the error that they get."""
 
 

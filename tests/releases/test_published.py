@@ -14,7 +14,7 @@ pytestmark = pytest.mark.skipif(not FOLDER.is_dir(), reason="the published relea
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("pattern", ["*.py", "killed-*", "own-killed-*"])
+@pytest.mark.parametrize("pattern", ["*.py", "killed-*", "own-*"])
 def test_programs_and_killed_runs(pattern):
     words = [sys.executable, HERE.parent / "tools" / "archives.py", "--only", pattern, FOLDER]
     checked = subprocess.run(words, capture_output=True, text=True, check=False)

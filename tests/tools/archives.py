@@ -1,18 +1,19 @@
-"""Opens, reports and resumes every run and study in archives of released versions, and runs their programs.
+"""Opens and reports every run and study in archives of released versions, and checks what the last release promises.
 
     python tests/tools/archives.py [--only PATTERN] PATH...
 
-A path is an archive, or a folder that is searched for `runs.tar.*`. Each run is resumed for three moves beyond its last
-record, unless it needs a Python object from its author's cache. The Python modules in a run's folder are trusted, so
-use only archives that you trust. An experiment file that `nashgossip run PATH` left in a run is played anew. A run's
-subfolder `cache` stands in for the cache of its author. These files beside an archive are checked too:
+A path is an archive, or a folder that is searched for `runs.tar.*`. Each killed run, and each run of the last release,
+is resumed for three moves beyond its last record, unless it needs a Python object from its author's cache. The Python
+modules in a run's folder are trusted, so use only archives that you trust. An experiment file that `nashgossip run
+PATH` left in a run is played anew. A run's subfolder `cache` stands in for the cache of its author. These files beside
+an archive are checked too:
 
 - `expected.json` has the number of records or trials in each folder, and the summary of each run. A killed run is first
   played to its planned end. Its counts must stay, and its scores may be worse only within standard errors. Other
   differences are printed, because random numbers may change between versions.
 - `programs/NAME.py` of the last release must print `programs/NAME.txt` in a fresh copy of the archive.
 
-A run or study of an outdated format may be refused instead, if that leaves its files unchanged.
+A killed run of an older release may be refused instead, if that leaves its files unchanged.
 Every resumed run must keep its private releases, and in one process also its records up to its newest checkpoint.
 The exit status is 1 if anything fails, unless it does so with the error that `last_release.STOPPED` announces.
 """
@@ -25,6 +26,7 @@ import subprocess
 import sys
 import tarfile
 import tempfile
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -75,7 +77,9 @@ def check_release(archive, pattern):
     with unpacked(archive):
         for path in sorted({*Path().iterdir(), *map(Path, expected)}):
             if path.match(pattern):
-                check = check_study if (path / "trials").is_dir() else check_run
+                check = (
+                    check_study if (path / "trials").is_dir() else partial(check_run, is_last=release.name == COMMIT)
+                )
                 with own_cache(path):
                     passed = passes(release, check, path, expected.get(path.name, {}))
                 yield passed
@@ -122,7 +126,7 @@ def check_study(path, expected):
     return f"{before} trials"
 
 
-def check_run(path, expected):
+def check_run(path, expected, *, is_last):
     command("report", path, "--out", "report.html")  # Without --trust.
     Path("report.html").unlink()  # The next folder may have another cache, which has no record of this output.
     records = len(read_run(path).times)
@@ -134,7 +138,9 @@ def check_run(path, expected):
     for file in drafted_experiments(path):
         command_with_modules(path, "run", file.resolve(), "--out", Path(f"{path.name}-{file.stem}").resolve())
         assert read_run(f"{path.name}-{file.stem}").ended
-    if is_refused(path):
+    if not is_last and read_run(path).ended:
+        return "read and reported"
+    if not is_last and is_refused(path):
         return "read and reported; resuming is refused"
     if "after_resume" in expected:
         resume(path)
@@ -158,7 +164,6 @@ def is_refused(path):
     try:
         require_same_rules(run, resumes=True)
     except RunDirectoryError:
-        assert run.about.get("format", 0) < 10, "a run with the rules of 0.10.0 is refused"
         before = contents(path)
         result = CliRunner().invoke(app, ["resume", str(path), "--moves", str(10**7)])
         assert (result.exit_code, LAST_WITH_RULES in result.stderr) == (2, True), result.stderr

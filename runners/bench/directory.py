@@ -8,8 +8,10 @@ from typing import Any
 
 from ...topology._support.json_text import load_json
 from ...topology._support.permissions import make_private
+from ...topology._support.user_code.identity import CodeIdentity
 from ..storage.atomic import write_whole
 from ..storage.directory import is_vacant
+from ..storage.formats import current_code_hash
 from .method_file import Entry
 from .results import Results, read_results
 from .suite import BenchmarkError, load_suite
@@ -32,8 +34,8 @@ def open_directory(folder: Path, entry: Entry | None) -> Results | None:
     """
     method = None if entry is None else [entry.name, entry.checksum]
     identity = {"suite version": load_suite().version, "nashgossip version": version("nashgossip"), "method": method}
-    if entry is not None:
-        identity["code"] = entry.digest
+    if entry is not None and entry.code is not None:
+        identity["code"] = entry.code.digest
     marker = folder / STUDIES / _MARKER
     if _is_unused(folder) or is_vacant(folder):
         make_private(folder)
@@ -54,20 +56,20 @@ def open_directory(folder: Path, entry: Entry | None) -> Results | None:
             folder,
             begun,
         )
-    if entry is not None:
-        _drop_outdated_results(folder, stored, entry)
+    if entry is not None and entry.code is not None:
+        _drop_outdated_results(folder, stored, entry.name, entry.code)
     return read_results(folder) if (folder / "results.json").exists() else None
 
 
-def _drop_outdated_results(folder: Path, stored: dict[str, Any], entry: Entry) -> None:
+def _drop_outdated_results(folder: Path, stored: dict[str, Any], name: str, code: CodeIdentity) -> None:
     """Removes the table if code outside the method's own files has changed. The study of each task keeps its trials."""
-    if stored.get("code", entry.digest) != entry.digest:
+    if current_code_hash(stored.get("code", code.digest), code) != code.digest:
         logging.getLogger(__name__).warning(
             "code or values that %s uses may have changed, so the table holds only the tasks of this command",
-            entry.name,
+            name,
         )
         (folder / "results.json").unlink(missing_ok=True)
-    write_whole(folder / STUDIES / _MARKER, json.dumps(stored | {"code": entry.digest}).encode())
+    write_whole(folder / STUDIES / _MARKER, json.dumps(stored | {"code": code.digest}).encode())
 
 
 def _identity(folder: Path) -> dict[str, Any]:

@@ -13,7 +13,7 @@ from typing import Any
 
 from ...topology import trust
 from ...topology._support.phrases import error_text
-from ...topology._support.user_code.identity import identify
+from ...topology._support.user_code.identity import CodeIdentity, identify
 from ..experiments.files.overrides import put_key
 from ..experiments.files.python_values import plain_content
 from ..experiments.prepare import prepare
@@ -43,13 +43,13 @@ class Entry:
         settings: the file's dictionary `METHOD`, with functions and classes replaced by their names.
         checksum: one SHA-256 checksum that covers the file and the modules that the file imports from its own folder.
             It labels the published results and their directory.
-        digest: the identity of `METHOD`, which decides whether earlier results are reused.
+        code: the identity of `METHOD`, which decides whether earlier results are reused.
     """
 
     name: str
     settings: Settings
     checksum: str
-    digest: str = ""
+    code: CodeIdentity | None = None
 
     def on(self, task: LoadedTask) -> Settings:
         """Returns the method's settings for a task.
@@ -120,7 +120,7 @@ def entered(file: Path) -> Iterator[Entry]:
         settings = _checked(file, getattr(module, "METHOD", None))
         sources = [file, *_local_modules(file, set(sys.modules) - before)]
         checksum = hashlib.sha256(b"".join(map(Path.read_bytes, sources))).hexdigest()
-        yield Entry(file.stem, settings, checksum, identify(module.METHOD).digest)
+        yield Entry(file.stem, settings, checksum, identify(module.METHOD))
 
 
 def _local_modules(file: Path, names: set[str]) -> Iterator[Path]:

@@ -16,6 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology._support.json_text import load_json
+from ...topology._support.user_code.identity import CodeIdentity
 from ...topology._support.values.mappings import without
 from ..plain_values import flat
 from .paths import RunPath
@@ -145,12 +146,25 @@ def encoder_options(run: RunPath, kind: str) -> dict[str, str]:
     return {"pooling": pooling} if pooling and version_of(run) == "0.5.0" else {}
 
 
-def current_code_entry(entry: Any) -> dict[str, Any]:
-    """Returns an entry of `code.json` or `encoders.json`. No `environment` reproduces an older kind of digest."""
+def current_code_hash(stored: str, code: CodeIdentity) -> str:
+    """Converts a stored hash of unchanged code. Up to 0.11, these hashes depended on the formatting."""
+    return code.aliases.get(stored, stored)
+
+
+def earlier_digests(code: CodeIdentity) -> list[str]:
+    """Returns the digests under which releases up to 0.11 may have cached a model object."""
+    return [alias for alias, current in code.aliases.items() if current == code.digest]
+
+
+def current_code_entry(entry: Any, code: CodeIdentity) -> dict[str, Any]:
+    """Returns the entry of `code.json` or `encoders.json` for `code`. No `environment` reproduces an older digest."""
     if not isinstance(entry, dict):
         entry = {"digest": entry}
-    source = None if entry.get("source") == sha256().hexdigest()[:32] else entry.get("source")
-    return {"environment": {"python": None}, **entry, "source": source}
+    digest = current_code_hash(str(entry.get("digest")), code)
+    source = None
+    if entry.get("source") not in (None, sha256().hexdigest()[:32]):
+        source = current_code_hash(str(entry["source"]), code)
+    return {"environment": {"python": None}, **entry, "digest": digest, "source": source}
 
 
 def version_of(folder: RunPath) -> str | None:

@@ -26,6 +26,7 @@ from ...topology._support.user_code.identity import identify
 from ...topology._support.user_code.ownership import is_users
 from ...topology._support.user_code.pickling import allow_pickling_torch_code, quote_undefined_annotations
 from .atomic import whole_file
+from .formats import earlier_digests
 
 _NAME = re.compile(r"[^:@]+@[0-9a-f]{12}")
 
@@ -79,7 +80,7 @@ def cache_model(model: Any, title: str) -> str:
         ) from error
     trust(*(one.__module__ for one in imported), at_once=False)
 
-    name = f"{title}@{identify(model).digest[:12]}"
+    name = f"{title}@{_digest(model)}"
     _path(name).parent.mkdir(parents=True, exist_ok=True)
     with whole_file(_path(name), mode=0o600) as file:
         file.write(json.dumps([f"{one.__module__}:{one.__qualname__}" for one in imported]).encode() + b"\n")
@@ -87,6 +88,15 @@ def cache_model(model: Any, title: str) -> str:
         file.write(body.getvalue())
     _OWN_DEFINITIONS[_path(name)] = pickler.definitions
     return name
+
+
+def _digest(model: Any) -> str:
+    """Returns the end of a model's name. A model that is cached already keeps its name, by which studies know it."""
+    identity = identify(model)
+    for digest in earlier_digests(identity):
+        if _path(digest[:12]).is_file():
+            return digest[:12]
+    return identity.digest[:12]
 
 
 def _require_no_views(network: Any) -> None:

@@ -146,8 +146,8 @@ def _has_changed(name: str, code: CodeIdentity, stored: Any) -> bool:
     The digest decides, unless it is incomplete, or other versions of Python or of libraries explain a difference. The
     source files and the files of weights then decide.
     """
-    entry = current_code_entry(stored)
-    if entry.get("digest") != code.lasting:
+    entry = current_code_entry(stored, code)
+    if entry["digest"] != code.lasting:
         if all(entry["environment"].get(package, now) == now for package, now in code.environment.items()):
             return True
     elif code.doubt is None:

@@ -14,6 +14,7 @@ from ...experiments.files.hub_record import hub_revisions
 from ...experiments.files.input_record import verified_search
 from ...experiments.files.inputs import Input, Search, normalised
 from ...experiments.sections.data.encoders import encoder_references, pretrained_encoder
+from ...storage.formats import current_code_hash
 from ...storage.paths import RunPath
 from ..columns.trial_results import Result
 from ..log import warn
@@ -65,6 +66,8 @@ class Sources:
         missing input does not.
         """
         recorded = dict.fromkeys(self.code, "unrecorded") | result.get(SOURCES, {}) | result.get(METRIC_CODE, {})
+        for name, (_, identity) in self.code.items():
+            recorded[name] = current_code_hash(recorded[name], identity)
         current = {**digests, **self.metrics}
         changed = {name for name, digest in current.items() if digest and recorded.get(name, "") not in ("", digest)}
         for one in inputs:

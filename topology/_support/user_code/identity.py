@@ -8,12 +8,14 @@ import uuid
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
+from pathlib import Path
 from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
 from ..extras import is_instance
 from ..phrases import error_text
+from .layout import standard_source
 from .ownership import installed_sources, is_users
 from .parts import parts_of, varies_between_imports
 
@@ -26,14 +28,16 @@ class CodeIdentity:
     """What is compared to decide whether the user's code has changed.
 
     Arguments:
-        digest: a hash of all values that the code refers to, as a pickle would hold them. Comments, line numbers and
+        digest: a hash of all values that the code refers to, as a pickle would hold them. Formatting, comments and
             unrelated definitions do not affect it. If there is a doubt, it is random, so that nothing is reused.
         lasting: the same hash without what may differ between two imports of the same code: random generators, devices,
             the folder of the code, and the values that could not be hashed.
-        source: a hash of the files and notebook cells that define the user's functions among these values.
+        source: a hash of the syntax of the files and cells that define the user's functions among these values.
         weights: the checksums of the files of weights among these values.
         environment: the versions of Python and of the libraries among these values. Both digests depend on them.
         doubt: the reason why a part could not be hashed, or None.
+        aliases: maps three other hashes to `digest`, `lasting` and `source`. They are computed from the bytecode as it
+            was loaded and from the exact text, so they change with the formatting.
     """
 
     digest: str
@@ -42,6 +46,7 @@ class CodeIdentity:
     weights: list[str]
     environment: dict[str, str]
     doubt: str | None
+    aliases: dict[str, str] = field(default_factory=dict, compare=False)
 
 
 _BEFORE_USE: dict[str, CodeIdentity] = {}
@@ -69,9 +74,13 @@ def identify(code: Any, *, is_trained: bool = False) -> CodeIdentity:
     >>> identify(lambda x: x + 1).digest == identify(lambda x: x + 2).digest
     False
     """
-    found = _current_identity(code, is_trained)
-    lasting = _BEFORE_USE.get(found.lasting, found).lasting
-    found = replace(_BEFORE_USE.get(found.digest, found), lasting=lasting, source=found.source)
+    now = _current_identity(code, is_trained)
+    verbatim = _current_identity(code, is_trained, verbatim=True)
+    aliases = {verbatim.digest: now.digest, verbatim.lasting: now.lasting, verbatim.source: now.source}
+    by_digest = _BEFORE_USE.get(now.digest, now)
+    by_lasting = _BEFORE_USE.get(now.lasting, now)
+    aliases |= by_digest.aliases | by_lasting.aliases
+    found = replace(by_digest, lasting=by_lasting.lasting, source=now.source, aliases=aliases)
     if found.doubt is not None:
         found = replace(found, digest=uuid.uuid4().hex)
     _IDENTIFIED.get([]).append((code, is_trained, found))
@@ -104,8 +113,8 @@ def is_weights_file(value: Any) -> bool:
     return isinstance(value, str) and value.endswith(_WEIGHT_SUFFIXES) and os.path.isfile(value)
 
 
-def _current_identity(code: Any, is_trained: bool) -> CodeIdentity:
-    """Hashes all values that can be reached from `code`, in breadth-first order."""
+def _current_identity(code: Any, is_trained: bool, *, verbatim: bool = False) -> CodeIdentity:
+    """Hashes all values that can be reached from `code`, in breadth-first order. `verbatim` keeps the formatting."""
     digest = hashlib.sha256(b"complete")
     lasting = hashlib.sha256()
     seen: dict[int, int] = {}
@@ -128,7 +137,7 @@ def _current_identity(code: Any, is_trained: bool) -> CodeIdentity:
             if type(value) not in (tuple, frozenset, CodeType):  # Whether constants are shared depends on the loader.
                 seen[id(value)] = len(seen)
             try:
-                parts = parts_of(value)
+                parts = parts_of(value, verbatim=verbatim)
             except Exception as error:  # The user's objects and modules can raise anything.
                 doubt = f"{error_text(error):.200}"
                 digest.update(str(id(value)).encode())
@@ -145,7 +154,7 @@ def _current_identity(code: Any, is_trained: bool) -> CodeIdentity:
             if not is_users(module):
                 libraries.add(module.partition(".")[0])
             elif file and file not in sources:
-                sources[file] = _checksum(file) if os.path.isfile(file) else "".join(linecache.getlines(file))
+                sources[file] = _source_key(file, verbatim)
 
         digest.update(f"{line}\n".encode())
         if line.startswith("'/"):  # The project may have been moved.
@@ -155,7 +164,7 @@ def _current_identity(code: Any, is_trained: bool) -> CodeIdentity:
             lasting.update(f"{line}\n".encode())
 
     if len(sys.modules) > modules:  # An import inside a function may have changed values that were already hashed.
-        return _current_identity(code, is_trained)
+        return _current_identity(code, is_trained, verbatim=verbatim)
     source = hashlib.sha256("".join(sorted(sources.values())).encode()).hexdigest()[:32]
     return CodeIdentity(
         digest.hexdigest()[:32], lasting.hexdigest()[:32], source, sorted(set(weights)), _versions(libraries), doubt
@@ -173,6 +182,14 @@ def _origin(value: Any) -> tuple[str, str | None]:
         return str(value.__globals__.get("__name__")), value.__code__.co_filename
     module = value.__name__ if isinstance(value, ModuleType) else str(value.__module__)
     return module, getattr(sys.modules.get(module), "__file__", None)
+
+
+def _source_key(file: str, verbatim: bool) -> str:
+    """Returns a text that stands for the content of a source file or of a notebook cell."""
+    if os.path.isfile(file):
+        return _checksum(file) if verbatim else standard_source(Path(file).read_bytes())
+    cell = "".join(linecache.getlines(file))
+    return cell if verbatim else standard_source(cell)
 
 
 def _checksum(path: str | os.PathLike[str]) -> str:

@@ -22,6 +22,7 @@ import networkx as nx
 import numpy as np
 
 from ..extras import is_instance
+from .layout import standard_code
 from .ownership import OWN_PACKAGE, is_users
 
 _WITHOUT_EFFECT = (logging.Logger, logging.Handler, Executor, type(threading.Lock()), type(threading.RLock()))
@@ -49,8 +50,10 @@ _COMPILED = 1 << 8
 _LOADERS = re.compile(r"\b(__import__|exec|(exec|import|run)_module|run_path|sys modules|sys path)\b")
 
 
-def parts_of(value: Any) -> list[Any]:
+def parts_of(value: Any, *, verbatim: bool) -> list[Any]:
     """Returns the parts of a value. They are those of its pickle, unless that would differ between processes.
+
+    The user's functions are in a standard layout, unless `verbatim` asks for the bytecode that was loaded.
 
     Raises:
         Exception: the parts are unknown. The class of the error depends on the object.
@@ -67,7 +70,7 @@ def parts_of(value: Any) -> list[Any]:
     if kind in _ATTRIBUTES:
         return [getattr(value, name) for name in _ATTRIBUTES[kind].split()]
     if kind is types.FunctionType:
-        return _of_function(value)
+        return _of_function(value, verbatim)
     if isinstance(value, types.ModuleType):
         return [_definitions(vars(value)) if is_users(value.__name__) else value.__name__]
     if isinstance(value, type):
@@ -88,11 +91,15 @@ def varies_between_imports(value: Any, is_trained: bool) -> bool:
     return isinstance(value, random.Random | np.random.Generator | np.random.RandomState)
 
 
-def _of_function(function: types.FunctionType) -> list[Any]:
+def _of_function(function: types.FunctionType, verbatim: bool) -> list[Any]:
     code = function.__code__
     values = [function.__defaults__, function.__kwdefaults__, function.__closure__, vars(function)]
     if is_users(str(function.__globals__.get("__name__"))):  # A decorator copies `__module__`, but not the globals.
-        constants = tuple(None if one is function.__doc__ else one for one in code.co_consts)
+        docstring = function.__doc__
+        if not verbatim:
+            code = standard_code(code)
+            docstring = code.co_consts[0] if code.co_flags & inspect.CO_HAS_DOCSTRING else None
+        constants = tuple(None if one is docstring else one for one in code.co_consts)
         return [code.replace(co_consts=constants), *values, *_references(code, function.__globals__)]
     if not _is_of_library(function):  # A library made it for the user.
         return [code, *values]

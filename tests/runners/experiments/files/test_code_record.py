@@ -53,6 +53,11 @@ def moves(player):
     return 1
 """
 EDITED = CELL.replace("frame.std() *", "frame.std() / 10 *")
+FORMATTED = (
+    CELL.replace("(n, len(self.mean))", "(\n n,  # rows\n len(\n self.mean),\n)")
+    .replace("frame.mean(), frame.std() * SCALE", "(\n frame.mean(),\n frame.std() * SCALE,\n)")
+    .replace("self.mean, self.std = ", "(self\n.mean, self\n.std) = ")
+)
 
 
 @pytest.fixture(autouse=True)
@@ -194,15 +199,25 @@ def test_a_model_object_is_refused_after_a_change_of_a_global_value(notebook):
         classify(run, "t.csv", player=0)
 
 
-def test_under_another_python_the_source_decides(notebook, monkeypatch):
-    def run_cell(source):
+@pytest.fixture
+def run_cell(monkeypatch):
+    """Executes a cell whose source can be looked up, as in a notebook."""
+
+    def run(source):
         monkeypatch.setitem(linecache.cache, "<cell>", (len(source), None, source.splitlines(True), "<cell>"))
         execute(compile(source, "<cell>", "exec"))
 
+    return run
+
+
+@pytest.mark.parametrize("other_python", [False, True])
+def test_formatting_is_no_edit_under_any_python(notebook, run_cell, other_python):
     run_cell(CELL)
     run = played(notebook.Normal)
     before = rows(run)
-    as_of_python_2()
+    if other_python:
+        as_of_python_2()
+    run_cell(FORMATTED)
     assert rows(run).equals(before)
     run_cell(EDITED)
     with changed("cells:Normal"):

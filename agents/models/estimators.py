@@ -170,7 +170,7 @@ class SynthesizerModel(_Refitted):
 
     No private row occurs twice in a fit. Some safeguards of a synthesizer count rows, such as the minimum leaf size of
     a tree. Repeated rows would defeat these safeguards, and the synthesizer would then reproduce the private rows.
-    A missing value is imputed from a near row of the fit that has one, so the synthesizer sees no NaN.
+    A missing value is imputed from a similar row of the fit that has one, so the synthesizer sees no NaN.
 
     Arguments:
         space: the variables, which are the columns of the table. An array `x` has the columns `x 0`, `x 1`, ….
@@ -181,6 +181,7 @@ class SynthesizerModel(_Refitted):
         rows: the largest number of rows in a fit. If m private rows have the weight α, a fit has at most m / α rows.
         standardise: whether counts and real values are standardised for each fit, and samples are scaled back. It is
             True by default in an experiment. The real columns of a table keep the scale that all players share.
+        class_label: the name of the class variable, within whose classes values are imputed. An experiment sets it.
 
     A model of counts, such as a Poisson distribution, cannot learn standardised values. It either raises an error, or
     generates only whole or only non-negative numbers. Each fit is therefore followed by a trial sample. If
@@ -222,9 +223,18 @@ class SynthesizerModel(_Refitted):
     model_tags = ModelTags(label=True)
     _model_description = Description(trains_on_release=True)
 
-    def __init__(self, space: Space, *, make: Callable[..., Any], rows: int = 1000, standardise: bool = False) -> None:
+    def __init__(
+        self,
+        space: Space,
+        *,
+        make: Callable[..., Any],
+        rows: int = 1000,
+        standardise: bool = False,
+        class_label: str | None = None,
+    ) -> None:
         super().__init__(space, rows)
         self._make = make
+        self._class_label = class_label
         self._standardise = standardise
 
     @classmethod
@@ -238,7 +248,7 @@ class SynthesizerModel(_Refitted):
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Returns complete rows, whose missing variables are those of a near one among 1,000 generated rows."""
-        return completed(self, batch, rng)
+        return completed(self, batch, rng, label=self._class_label)
 
     def state(self) -> State:
         """Returns the training rows and the seed of the last fit, and whether the rows are standardised."""
@@ -251,7 +261,7 @@ class SynthesizerModel(_Refitted):
 
     def _draw(self, sources: Sequence[Source], rng: np.random.Generator) -> Any:
         parts, self._fit_noise = _subsampled(sources, self._rows, rng)
-        rows = hot_deck(parts, self.space, rng)
+        rows = hot_deck(parts, self.space, rng, label=self._class_label)
         return copied_arrays(rows.select(rng.permutation(len(rows))))
 
     def _fit_new(self, training: Any, seed: int) -> Any:

@@ -202,7 +202,7 @@ class ModuleModel:
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Returns complete rows, whose missing variables are those of a near one among 1,000 generated rows."""
-        return completed(self, batch, rng)
+        return completed(self, batch, rng, label=self.label)
 
     def state(self) -> State:
         """Returns the values of the module and its optimisers, with the scale of the rows."""
@@ -304,7 +304,8 @@ class ModuleModel:
     def _for_short_move(self, sources: Sequence[Source], steps: int, rng: np.random.Generator) -> _TrainingRows:
         """Encodes only the rows of the minibatches, and keeps the scale while they fit it and no new one is due."""
         n = steps * self._schedule.batch
-        rows = picked_rows([source.batch for source in sources], stratified_picks(sources, n, rng), self.space, rng)
+        picks = stratified_picks(sources, n, rng)
+        rows = picked_rows([source.batch for source in sources], picks, self.space, rng, label=self.label)
         is_due = self._schedule.fits_scale(sum(len(source.batch) for source in sources), steps, self._history.steps)
         x = None if is_due else self._rows.encode_if_near(rows)
         if x is None:
@@ -316,7 +317,7 @@ class ModuleModel:
 
     def _fit(self, sources: Sequence[Source], rng: np.random.Generator) -> tuple[NDArray[Any], NDArray[Any], Array]:
         """Sets the scale and the class shares from all rows, and returns them encoded, with classes and weights."""
-        rows = hot_deck([source.batch for source in sources], self.space, rng)
+        rows = hot_deck([source.batch for source in sources], self.space, rng, label=self.label)
         weights = row_weights(sources)
         weights /= weights.sum()
         classes = self._classes_of(rows)

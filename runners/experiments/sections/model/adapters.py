@@ -131,8 +131,10 @@ def _builds_a_model(kind: Any) -> bool:
 def _synthesizer_factory(make: Any) -> Any:
     """Returns the factory function for a class with `fit(frame)` and `sample(n)`, which takes the other options."""
 
-    def build(space: Space, *, rows: int = 1000, **options: Any) -> Any:
-        return agents.SynthesizerModel(space, make=lambda frame: make(**options), rows=rows, standardise=True)
+    def build(space: Space, *, rows: int = 1000, class_label: str | None = None, **options: Any) -> Any:
+        return agents.SynthesizerModel(
+            space, make=lambda frame: make(**options), rows=rows, standardise=True, class_label=class_label
+        )
 
     vars(build).update(
         model_tags=ModelTags(label=True, few_exchanges=True), _model_description=Description(trains_on_release=True)

@@ -175,9 +175,11 @@ def _arguments(kind: ModelKind, options: Mapping[str, Any], seed: int) -> dict[s
 
 
 def _label_argument(kind: ModelKind, options: Mapping[str, Any], label: str | None) -> dict[str, Any]:
-    """Returns the argument `label`, if the model takes it. `label` names the class variable of the model's space."""
+    """Returns the argument `label` or `class_label`, if the model takes it. `label` names its class variable."""
     if kind.has_label_switch:
         return {"label": label is not None}
+    if kind.declared and "class_label" in kind.parameters:
+        return {"class_label": label}
     if kind.declared and "label" in kind.options:
         return {"label": options.get("label", label)}
     return {}

@@ -21,8 +21,8 @@ from ....storage.model_cache import cached_model, is_cached_name
 from ..section import ExperimentError
 from .adapters import adapted, adapted_object, module_factory
 
-_RESERVED = ("privacy", "plan", "parts")
-"""The arguments that come from the section `privacy` or from the model itself, and not from options."""
+_RESERVED = ("privacy", "plan", "parts", "class_label")
+"""The arguments that come from the section `privacy`, the data or the model itself, and not from options."""
 
 HUB_NAME = re.compile(r"\w[\w.-]*/\w[\w.-]*")
 """The name of a model on Hugging Face's hub, `owner/name`."""

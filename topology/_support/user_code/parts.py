@@ -11,6 +11,7 @@ import sys
 import threading
 import types
 import weakref
+from annotationlib import ForwardRef
 from collections.abc import Iterator
 from concurrent.futures import Executor
 from contextlib import suppress
@@ -71,6 +72,8 @@ def parts_of(value: Any, *, verbatim: bool) -> list[Any]:
         return [getattr(value, name) for name in _ATTRIBUTES[kind].split()]
     if kind is types.FunctionType:
         return _of_function(value, verbatim)
+    if kind is ForwardRef and not verbatim:  # Its pickle holds whole namespaces, with the line number of its class.
+        return [value.__forward_arg__]
     if isinstance(value, types.ModuleType):
         return [_definitions(vars(value)) if is_users(value.__name__) else value.__name__]
     if isinstance(value, type):

@@ -55,6 +55,7 @@ CODE = {
     "default factory": "@dataclasses.dataclass\nclass f: k: list[int] = dataclasses.field(default_factory=lambda: [$])",
     "state that is not pickled": "class C:\n def __getstate__(self): return {}\nf = C()\nf.k = $",
     "annotation for type checkers": "class C:\n k: Absent\n def g(self, x: Absent): return $\nf = C()",
+    "field for type checkers": "@dataclasses.dataclass(slots=True)\nclass f: k: Absent = $",
     "made class": "f = dataclasses.make_dataclass('C', [('k', int, $)])",
     "named tuple": "class C(typing.NamedTuple): k: int\nf = C($)",
     "dictionary with attributes": "class C(dict): __getattr__ = dict.__getitem__\nf = C(k=$)",

@@ -15,7 +15,6 @@ import re
 import sys
 from functools import lru_cache
 from pathlib import Path
-from types import FunctionType
 from typing import IO, Any, final
 
 from ...topology._support.cache import cache_folder
@@ -24,7 +23,7 @@ from ...topology._support.names import UnknownNameError, UntrustedModuleError, t
 from ...topology._support.phrases import error_text
 from ...topology._support.user_code.identity import identify
 from ...topology._support.user_code.ownership import is_users
-from ...topology._support.user_code.pickling import allow_pickling_torch_code, quote_undefined_annotations
+from ...topology._support.user_code.pickling import DEFINITIONS, extend_cloudpickle, why_not_pickled
 from .atomic import whole_file
 from .formats import earlier_digests
 
@@ -57,7 +56,7 @@ def cache_model(model: Any, title: str) -> str:
     """
     import cloudpickle
 
-    allow_pickling_torch_code()
+    extend_cloudpickle(cloudpickle)
     if is_instance(model, "torch.nn", "Module"):
         _require_no_views(model)
     body = io.BytesIO()
@@ -75,7 +74,7 @@ def cache_model(model: Any, title: str) -> str:
         definitions = cloudpickle.dumps(pickler.definitions)
     except Exception as error:  # The user's objects can raise anything.
         raise ValueError(
-            f"this {type(model).__name__} cannot be saved ({error_text(error):.200}); give its class, or "
+            f"this {type(model).__name__} cannot be saved ({why_not_pickled(error)}); give its class, or "
             "a function at the top level of a module that returns it"
         ) from error
     trust(*(one.__module__ for one in imported), at_once=False)
@@ -151,7 +150,7 @@ def script_definitions(name: str) -> list[Any]:
     Their global values may have changed since the model was saved. Other processes load saved copies, and have none.
     """
     definitions = _OWN_DEFINITIONS.get(_path(name), ())
-    return [one for one in definitions if isinstance(one, type | FunctionType) and not _is_imported(one)]
+    return [one for one in definitions if isinstance(one, DEFINITIONS) and not _is_imported(one)]
 
 
 def _path(name: str) -> Path:
@@ -187,11 +186,10 @@ class _Pickler(pickle.Pickler):
         self.definitions: list[Any] = []
 
     def persistent_id(self, value: Any) -> int | None:
-        is_definition = isinstance(value, type | FunctionType) and is_users(str(value.__module__))
+        is_definition = isinstance(value, DEFINITIONS) and is_users(str(value.__module__))
         if not is_definition and (value is None or value is not self.whole):
             return None
         if value not in self.definitions:
-            quote_undefined_annotations(value)
             self.definitions.append(value)
         return self.definitions.index(value)
 

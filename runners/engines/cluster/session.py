@@ -17,14 +17,13 @@ import uuid
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from importlib import import_module
 from pathlib import Path
-from types import FunctionType
 from typing import Any
 
 from ....topology._support.machine_limits import memory_limit, usable_cpus
 from ....topology._support.names import trusted, trusting
 from ....topology._support.permissions import make_private
 from ....topology._support.phrases import on_one_line
-from ....topology._support.user_code.pickling import allow_pickling_torch_code, quote_undefined_annotations
+from ....topology._support.user_code.pickling import extend_cloudpickle
 from . import launcher, ray_internals, reaper
 from .amd_gpus import hip_variables
 from .capacity import wait_limit
@@ -56,10 +55,7 @@ def ray_session(deployment: Deployment) -> Iterator[None]:
     for module in trusted():  # The user's own modules are sent to the actors by value.
         by_value: Any = ray.cloudpickle.register_pickle_by_value
         by_value(import_module(module))
-        for definition in list(vars(import_module(module)).values()):
-            if isinstance(definition, type | FunctionType) and definition.__module__ == module:
-                quote_undefined_annotations(definition)
-    allow_pickling_torch_code()
+    extend_cloudpickle(ray.cloudpickle)
     if ray.is_initialized():
         yield
         return

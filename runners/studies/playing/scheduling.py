@@ -14,7 +14,7 @@ from ....topology import trusting
 from ....topology._support.machine_limits import usable_cpus
 from ....topology._support.names import script_definitions, using_definitions
 from ....topology._support.phrases import error_text
-from ....topology._support.user_code.pickling import allow_pickling_torch_code
+from ....topology._support.user_code.pickling import extend_cloudpickle, why_not_pickled
 from ...engines.cluster.cluster_state import survey
 from ...engines.cluster.deployment import Deployment
 from ...engines.cluster.nodes import Node, Request
@@ -82,12 +82,15 @@ def joins_cluster(address: str | None, jobs: int | None, trials: Sequence[Trial]
 def _require_portable(objects: Mapping[str, Any]) -> None:
     import ray.cloudpickle
 
-    allow_pickling_torch_code()
+    extend_cloudpickle(ray.cloudpickle)
     for name, entry in objects.items():
         try:
             ray.cloudpickle.dumps(entry)  # type: ignore[no-untyped-call]
         except Exception as error:
-            raise StudyError(f"{name} cannot be sent to other processes ({error}); use jobs=1") from error
+            raise StudyError(
+                f"{name} cannot be sent to other processes ({why_not_pickled(error)}); use jobs=1, or create that "
+                "object inside the code that uses it"
+            ) from error
 
 
 def _play_here(

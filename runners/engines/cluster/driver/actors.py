@@ -33,6 +33,7 @@ from .....agents.actors.transport import LARGE
 from .....agents.garbage import allocating_in_bulk
 from .....agents.models.protocol import WaitingFor
 from .....topology._support.phrases import error_text
+from .....topology._support.user_code.pickling import why_not_pickled
 from ....storage.checkpoints import CheckpointError
 from ..capacity import equal_share, start_limit
 from ..cluster_state import survey
@@ -175,6 +176,7 @@ class ActorPool:
         Raises:
             StartError: an earlier actor with the same name was killed, but is still alive. The earlier actor may belong
                 to this process, or to the run before it was resumed.
+            ValueError: the user's code refers to an object that cannot be pickled.
         """
         namespace = self._deployment.namespace
         run = self._deployment.run
@@ -189,7 +191,7 @@ class ActorPool:
             time.sleep(_RETRY_S / 10)
         for index in new:
             finder = partial(find_actor, namespace, run)
-            plan: Any = Compact(self.layout.plan(index, find=finder, put=ray.put, restarted=was_restarted))
+            plan: Any = _pickled(self.layout.plan(index, find=finder, put=ray.put, restarted=was_restarted))
             if plan.nbytes > LARGE / 2:  # Ray discards large arguments, and could then not restart the actor.
                 self._plans[index] = ray.put(plan)
                 plan = reference_as_bytes(self._plans[index])
@@ -397,3 +399,13 @@ def reason_of(error: Exception) -> str:
     text = str(error).strip()
     node = _NODE.search(text)
     return text.splitlines()[-1].strip() + (f" (on node {node[1]})" if node else "")
+
+
+def _pickled(plan: object) -> Compact:
+    try:
+        return Compact(plan)
+    except Exception as error:  # The user's objects can raise anything.
+        raise ValueError(
+            f"the players' code cannot be sent to Ray's actors ({why_not_pickled(error)}); create that object inside "
+            "the code that uses it, or set play.runner to rounds or virtual"
+        ) from error

@@ -15,7 +15,6 @@ import re
 import sys
 from functools import lru_cache
 from pathlib import Path
-from types import FunctionType
 from typing import IO, Any, final
 
 from ...topology._support.cache import cache_folder
@@ -24,8 +23,9 @@ from ...topology._support.names import UnknownNameError, UntrustedModuleError, t
 from ...topology._support.phrases import error_text
 from ...topology._support.user_code.identity import identify
 from ...topology._support.user_code.ownership import is_users
-from ...topology._support.user_code.pickling import allow_pickling_torch_code, quote_undefined_annotations
+from ...topology._support.user_code.pickling import DEFINITIONS, extend_cloudpickle, why_not_pickled
 from .atomic import whole_file
+from .formats import earlier_digests
 
 _NAME = re.compile(r"[^:@]+@[0-9a-f]{12}")
 
@@ -56,7 +56,7 @@ def cache_model(model: Any, title: str) -> str:
     """
     import cloudpickle
 
-    allow_pickling_torch_code()
+    extend_cloudpickle(cloudpickle)
     if is_instance(model, "torch.nn", "Module"):
         _require_no_views(model)
     body = io.BytesIO()
@@ -74,12 +74,12 @@ def cache_model(model: Any, title: str) -> str:
         definitions = cloudpickle.dumps(pickler.definitions)
     except Exception as error:  # The user's objects can raise anything.
         raise ValueError(
-            f"this {type(model).__name__} cannot be saved ({error_text(error):.200}); give its class, or "
+            f"this {type(model).__name__} cannot be saved ({why_not_pickled(error)}); give its class, or "
             "a function at the top level of a module that returns it"
         ) from error
     trust(*(one.__module__ for one in imported), at_once=False)
 
-    name = f"{title}@{identify(model).digest[:12]}"
+    name = f"{title}@{_digest(model)}"
     _path(name).parent.mkdir(parents=True, exist_ok=True)
     with whole_file(_path(name), mode=0o600) as file:
         file.write(json.dumps([f"{one.__module__}:{one.__qualname__}" for one in imported]).encode() + b"\n")
@@ -87,6 +87,15 @@ def cache_model(model: Any, title: str) -> str:
         file.write(body.getvalue())
     _OWN_DEFINITIONS[_path(name)] = pickler.definitions
     return name
+
+
+def _digest(model: Any) -> str:
+    """Returns the end of a model's name. A model that is cached already keeps its name, by which studies know it."""
+    identity = identify(model)
+    for digest in earlier_digests(identity):
+        if _path(digest[:12]).is_file():
+            return digest[:12]
+    return identity.digest[:12]
 
 
 def _require_no_views(network: Any) -> None:
@@ -141,7 +150,7 @@ def script_definitions(name: str) -> list[Any]:
     Their global values may have changed since the model was saved. Other processes load saved copies, and have none.
     """
     definitions = _OWN_DEFINITIONS.get(_path(name), ())
-    return [one for one in definitions if isinstance(one, type | FunctionType) and not _is_imported(one)]
+    return [one for one in definitions if isinstance(one, DEFINITIONS) and not _is_imported(one)]
 
 
 def _path(name: str) -> Path:
@@ -177,11 +186,10 @@ class _Pickler(pickle.Pickler):
         self.definitions: list[Any] = []
 
     def persistent_id(self, value: Any) -> int | None:
-        is_definition = isinstance(value, type | FunctionType) and is_users(str(value.__module__))
+        is_definition = isinstance(value, DEFINITIONS) and is_users(str(value.__module__))
         if not is_definition and (value is None or value is not self.whole):
             return None
         if value not in self.definitions:
-            quote_undefined_annotations(value)
             self.definitions.append(value)
         return self.definitions.index(value)
 

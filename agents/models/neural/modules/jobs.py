@@ -123,7 +123,8 @@ class Jobs:
     ) -> _TrainingRows:
         """Encodes only the rows of the minibatches, and keeps the scale while they fit it and no new one is due."""
         n = steps * self._schedule.batch
-        rows = picked_rows([source.batch for source in sources], stratified_picks(sources, n, rng), self._space, rng)
+        picks = stratified_picks(sources, n, rng)
+        rows = picked_rows([source.batch for source in sources], picks, self._space, rng, label=self._label)
         is_due = self._schedule.fits_scale(sum(len(source.batch) for source in sources), steps, taken)
         x = None if is_due else self.rows.encode_if_near(rows)
         if x is None:
@@ -135,7 +136,7 @@ class Jobs:
 
     def _fit(self, sources: Sequence[Source], rng: np.random.Generator) -> tuple[NDArray[Any], NDArray[Any], Array]:
         """Sets the scale and the class shares from all rows, and returns them encoded, with classes and weights."""
-        rows = hot_deck([source.batch for source in sources], self._space, rng)
+        rows = hot_deck([source.batch for source in sources], self._space, rng, label=self._label)
         weights = row_weights(sources)
         weights /= weights.sum()
         classes = self._classes_of(rows)

@@ -196,7 +196,7 @@ class ModuleModel:
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Returns complete rows, whose missing variables are those of a near one among 1,000 generated rows."""
-        return completed(self, batch, rng)
+        return completed(self, batch, rng, label=self.label)
 
     def state(self) -> State:
         """Returns the values of the module and its optimisers, with the scale of the rows."""

@@ -124,7 +124,8 @@ def _columns_of(variable: Variable, values: NDArray[Any], is_observed: Mask, rng
 
 def _standardised(matrix: NDArray[Any]) -> Array:
     mean, scale = standardising(matrix)
-    return (matrix - mean) / scale
+    standardised: Array = (matrix - mean) / scale
+    return standardised
 
 
 def _sample(rows: _Rows, rng: np.random.Generator) -> _Rows:

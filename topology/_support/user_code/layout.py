@@ -83,8 +83,9 @@ def _without_class_lines(tree: ast.Module) -> ast.Module:
     """Moves the head of each class to the first line, whose number the bytecode assigns to `__firstlineno__`."""
     for node in ast.walk(tree):
         if isinstance(node, ast.ClassDef):
-            for head in (node, *node.decorator_list):
-                head.lineno = 1
+            node.lineno = 1
+            for decorator in node.decorator_list:
+                decorator.lineno = 1
     return tree
 
 

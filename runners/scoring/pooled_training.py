@@ -2,8 +2,10 @@
 
 import math
 from collections.abc import Callable, Hashable, Iterator, Sequence
+from contextlib import nullcontext
 from dataclasses import replace
 from functools import cache, partial
+from importlib.util import find_spec
 from typing import Any, cast
 
 import numpy as np
@@ -30,7 +32,7 @@ from ...agents.personal.training import train_personal
 from ...games import Batch, Game, PlayerSpec
 from ...games.checks.personal_scope import keeps_generator_scores, personal_variables
 from ...games.embedding.choice import feature_map_of
-from ...games.model_traits import building_on_cpu
+from ...games.model_traits import ModelFactory, building_on_cpu, is_accelerator
 from ...topology._support.values.mappings import by_key
 from ..convergence.reference.costs import has_private
 from ..engines.measurements import Measurements
@@ -147,13 +149,26 @@ def _trained(game: Game, outcome: RunResults, name: Hashable, personal: bool) ->
         model = ExponentialFamilyModel(spec.family, smoothing=spec.smoothing)
         model.learn(own_sources(rows, 1.0), np.random.default_rng(outcome.seed))
         return model
-    with building_on_cpu():
+    with building_on_cpu() if _lacks_device(spec) else nullcontext():
         player = next(one for one in blueprints(game, outcome.seed, sharing=1) if one.name == name).build()
         player.data = rows
         player.moves = max(one.moves for one in outcome.players)
         if personal:
             return cast("GenerativeModel", train_personal(player, alone=True))
         return train_alone(player, last_fits=True, private=False)
+
+
+def _lacks_device(spec: PlayerSpec) -> bool:
+    """Returns whether a player's models may name an accelerator that the driver does not have."""
+    generator = spec.model.device if isinstance(spec.model, ModelFactory) else None
+    named = list(filter(is_accelerator, (generator, spec.personal and spec.personal.device)))
+    if not named:
+        return False
+    if find_spec("torch") is None:
+        return True
+    from ...agents.models.neural.trainer.devices import is_present
+
+    return not all(is_present(str(device)) for device in named)
 
 
 def _training_rows(game: Game) -> tuple[Batch, ...]:

@@ -24,6 +24,7 @@ IMAGES = {"x": DIGITS.images[:600], "digit": DIGITS.target[:600], "site": DIGITS
 LINES = [line.strip() for line in topics["string-methods"].splitlines() if len(line) > 50]
 TEXTS = {str(site): LINES[site:150:3] for site in range(3)}
 SHORT = {"play.runner": "rounds", "play.moves": 2, "play.samples": 100, "model.personal.kind": None, "after_play": []}
+SHORT |= {"play.measure": 50, "play.baseline": False}
 GPT = {"model_type": "gpt2", "n_embd": 64, "n_layer": 2, "n_head": 2, "n_positions": 256}
 
 

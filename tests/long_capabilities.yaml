@@ -5,6 +5,9 @@ Slurm: runners/slurm/test_job.py::test_job_on_two_nodes_survives_time_limit_pree
 autoscaling: runners/engines/cluster/test_autoscaling.py::test_a_cluster_without_workers_grows_plays_and_shrinks
 the distance of black-box models: runners/convergence/mmd/test_default_models.py::test_simulated_time_on_ray_has_the_curve_of_virtual_also_after_a_resume
 the core without its features: repository/test_core_alone.py::test_a_gaussian_game_converges_without_the_features
+every way to write a module, in rounds: agents/models/neural/contract/test_stacks.py::test_players_without_incoming_edges_send_what_they_send_alone[rounds]
+every way to write a module, in simulated time: agents/models/neural/contract/test_stacks.py::test_players_without_incoming_edges_send_what_they_send_alone[virtual]
+every way to write a module, on Ray: agents/models/neural/contract/test_stacks.py::test_players_without_incoming_edges_send_what_they_send_alone[ray]
 a plain module with a killed actor: runners/engines/cluster/simulated/test_killed_module.py::test_a_gan_with_a_killed_actor_equals_virtual
 several hosts: runners/engines/cluster/test_three_hosts.py::test_a_host_that_loses_its_power_takes_nothing_with_it
 pauses and forks on Ray: runners/live/test_on_ray.py::test_pauses_forks_and_continued_runs_on_ray

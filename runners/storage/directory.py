@@ -21,7 +21,7 @@ from .paths import RunPath, StorageError, listing, reaching, real_path
 
 # --- notes in about.json ---------------------------------------------------------------------------------------------
 
-FORMAT = 11
+FORMAT = 12
 """The storage format that this version writes. The module `formats` converts the others."""
 
 

@@ -370,7 +370,7 @@ def current_state(value: Any) -> Any:
         state = {"mean": _gaussian_mean(state) if state["learned"] else None, "steps": state["steps"]}
     elif state.keys() == {"is_unscaled", "shift", "scale"}:  # In format 9, a module had one range for all channels.
         state |= {"ranges": [[state["is_unscaled"]]], "span": [0.0, 0.0]}
-    elif state.keys() >= {"changes", "trainable", "losses"}:
+    elif state.keys() >= {"changes", "trainable", "losses"} and "adam" not in state:
         state |= _with_flat_adam(state["changes"])
     return state
 

@@ -58,10 +58,10 @@ def _move_in_place(tensor: Tensor, device: torch.device) -> None:
     tensor.grad = None
     if torch._has_compatible_shallow_copy_type(tensor, values):
         tensor.data = values  # This keeps the hooks of the tensor.
-    elif isinstance(tensor, nn.Parameter):
-        torch.utils.swap_tensors(tensor, nn.Parameter(values, tensor.requires_grad))
-    else:
-        torch.utils.swap_tensors(tensor, values.requires_grad_())
+        return
+    is_parameter = isinstance(tensor, nn.Parameter)
+    other = nn.Parameter(values, tensor.requires_grad) if is_parameter else values.requires_grad_()
+    torch.utils.swap_tensors(tensor, other)  # type: ignore[no-untyped-call]
 
 
 def _is_on(tensor: Tensor, device: torch.device) -> bool:

@@ -46,14 +46,18 @@ class ModuleModel:
     - `loss(x)` returns the mean loss of a minibatch, or one value for each row. It is minimised by Adam.
     - `train_step(x)` takes one step with the module's own optimisers. If it returns a number, that is recorded as its
       loss.
-    - `training_step` of a `LightningModule` uses the optimisers of `configure_optimizers`; see `LightningSteps`.
+    - `training_step` of a `LightningModule` gets the batch `[x, y]`, `[x]` or `x`, whichever it can unpack first. The
+      module keeps its optimisers, schedulers and hooks of training. A move counts as an epoch, and nothing is logged
+      or validated. The option `rate` does not apply.
 
     If these methods have a parameter `y`, it gets the class of each row, `[n]`. The classes for `sample` are drawn from
     the class shares of the training mixture. Without a label, they are all 0.
 
     Minibatches are drawn from the sources in proportion to their weights. Images have the shape `[n, channels, height,
-    width]` and values between 0 and 1. Tables are one matrix with standardised numbers and one-hot categories. A
-    missing value or label is that of a near row. Samples are converted back, and may be flat.
+    width]`, and are mapped linearly to the range 0 to 1. Channels in different units are mapped separately. If the
+    private images fill that range already, received pixels that overshoot it are clipped. Tables are one matrix with
+    standardised numbers and one-hot categories. A missing value is that of a similar row of the same class, and a
+    missing label that of any similar row. Samples are converted back, and may be flat. Those of images are clipped.
 
     A constructor asks for tokens with a parameter `vocab_size` that has neither a default nor an option. `x` and the
     samples are then integers, `[n, length]`, and `shape` is `(length,)`. The tokens of a text are its bytes, padded
@@ -61,7 +65,16 @@ class ModuleModel:
 
     The module is in training mode during steps, and samples in evaluation mode without gradients. The global random
     generators are seeded from `rng`. `state` holds the module's tensors and extra state, and all else that training
-    changes, such as optimisers and counters.
+    changes, such as optimisers and counters. A change inside a library's object is usually noticed only if that has a
+    `state_dict`. A class whose instances share a trained layer, or the state from which they sample, is refused.
+
+    On a GPU, the module first runs as it was written, and then with the GPU as torch's default device. If it still
+    mixes devices, `auto` moves it to the CPU. Kernels are deterministic where torch has such kernels, and it warns of
+    the others. Attention is therefore trained with the plain kernel, which needs more memory, unless the module selects
+    another with `sdpa_kernel`. The user's seeds and flags are restored after each call.
+
+    The baselines that exchange parameters average the parameters, the buffers and the class shares. All players then
+    use one scale, which is measured on all their rows before play. Other attributes stay with each player.
 
     Arguments:
         space: the variables.

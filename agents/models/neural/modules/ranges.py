@@ -60,9 +60,11 @@ def fitted_range(before: ArrayRange, values: NDArray[Any], sizes: Sequence[int],
         if is_pixels and all(map(_fits_pixels, np.split(values, np.cumsum(sizes)[:-1]), own, strict=True)):
             return ArrayRange(is_pixels, None, 0.0, 1.0)
         axis = _channel_axis(values, _NARROW)
+    if axis is None and look_like_pixels(values):
+        return ArrayRange(is_pixels, None, 0.0, 1.0)
     if axis is None:
-        low, high = float(values.min()), float(values.max())
-        return ArrayRange(is_pixels, None, *((0.0, 1.0) if look_like_pixels(values) else (low, high - low or 1.0)))
+        least = float(values.min())
+        return ArrayRange(is_pixels, None, least, float(values.max()) - least or 1.0)
     low, high = _slice_ranges(values.min(axis=0), values.max(axis=0), axis)
     slices = np.indices(values.shape[1:])[axis].ravel()
     return ArrayRange(is_pixels, axis, low[slices], (high - low)[slices])

@@ -113,7 +113,7 @@ def _train(members: Sequence[_Member], witness: int) -> Sequence[Any]:
     instances, jobs, _ = zip(*members, strict=True)
     for instance in instances:
         instance.complete(may_create=False)
-    first = instances[0]
+    first = members[0].instance
     starts = np.cumsum([0, *(len(job.x) for job in jobs[:-1])])
     x = first.tensor(np.concatenate([job.x for job in jobs]))
     y = first.tensor(np.concatenate([job.y for job in jobs]))

@@ -181,6 +181,12 @@ class DescribesComputation(Protocol):
         """Returns None if it has not been trained since it was built or loaded."""
 
 
+class TamesOutliers(Protocol):
+    """The class of a plain module that needs the outliers of its images compressed, and saturated pixels replaced."""
+
+    _tames_outliers: bool
+
+
 class SharesScale(Protocol):
     """A generator that scales its rows, and must use the scale of all players if they average its parameters."""
 

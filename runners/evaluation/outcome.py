@@ -113,7 +113,7 @@ class Outcome:
     examiner: _ExaminerField = _ExaminerField()
     changes: Sequence[Change] = ()
     aside: Mapping[Hashable, str] = field(default_factory=dict)
-    _computations: Sequence[Computation] = ()
+    _computations: Sequence[Computation] = field(default=(), kw_only=True, repr=False)
     honest_error: Mapping[str, float | int | None] | None = None
     privacy: Mapping[str, float | int | None] = field(default_factory=dict)
     graph: "nx.DiGraph[Any] | None" = None

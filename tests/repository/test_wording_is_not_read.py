@@ -17,7 +17,9 @@ MESSAGE = re.compile(r"str\(error\)|(?:\w+\.)*(?:note|caveat|warning|reason|sent
 CANDIDATE = re.compile(rf"(?:{MESSAGE.pattern})\.\w+\(|(?: in|,) (?:{MESSAGE.pattern})(?!\w)|\((?:{MESSAGE.pattern})\)")
 
 EXCEPTIONS = {
-    "agents/models/neural/steps.py": "an error of torch",
+    "agents/models/neural/modules/lightning.py": "an error of Python",
+    "agents/models/neural/modules/placing.py": "errors of torch",
+    "agents/models/neural/trainer/errors.py": "an error of torch",
     "games/data/readers/arrays/npz.py": "an error of NumPy",
     "runners/bench/run.py": "results.json stores a note as the text `task: sentence`",
     "runners/engines/cluster/session.py": "errors of Ray",

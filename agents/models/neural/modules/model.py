@@ -11,7 +11,7 @@ from torch import nn
 
 from .....games import Batch, Space, SpaceError
 from .....games.exchange.moments import Extent
-from .....games.model_hooks import Computation
+from .....games.model_hooks import Computation, TamesOutliers, implements
 from .....games.model_traits import ModelTags, building_on_cpu
 from ...describing.description import Description
 from ...protocol import Source, State, contributing, require_at_least
@@ -157,7 +157,7 @@ class ModuleModel:
         if contract.asks_for_tokens(module, options or ()):
             rows = TokenArray(space, label)
         else:
-            rows = RowArray(space, label, tames_outliers=getattr(module_class, "_tames_outliers", False))
+            rows = RowArray(space, label, tames_outliers=implements(module_class, TamesOutliers))
         self._jobs = Jobs(space, label, rows, schedule)
         self._history = LossHistory()
         if label is not None:  # A game takes these methods as the sign of a class variable.

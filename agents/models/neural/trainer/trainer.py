@@ -28,8 +28,9 @@ type Step = Callable[[int], Tensor | float | None]
 
 @final
 class Trainer:
-    """Runs and trains one network. Modules, subclasses of `TorchModel`, predictors and judges differ only in the losses
-    and the learning rates that they give it.
+    """Runs and trains one network.
+
+    Modules, subclasses of `TorchModel`, predictors and judges differ only in the losses and the updates that they give.
 
     Arguments:
         network: the network, which is on the device of the `placement`.
@@ -44,8 +45,10 @@ class Trainer:
     >>> network = nn.ParameterDict({"mean": torch.zeros(())})
     >>> trainer = Trainer(network, Placement(torch.device("cpu")), ModeSwitch(network))
     >>> trainer.adam = Adam(network.parameters())
-    >>> trainer.descend(lambda k: [(network["mean"] - 2).square()], lambda k: trainer.adam.step(1.0), 2, seed=0)
-    {1: 4.0, 2: 1.0}
+    >>> trainer.descend(lambda k: [(network["mean"] - 2).square()], lambda k: trainer.adam.step(0.5), 1, seed=0)
+    {1: 4.0}
+    >>> round(network["mean"].item(), 3)
+    0.5
     """
 
     def __init__(self, network: nn.Module, placement: Placement, mode: Mode, *, threads: int | None = None) -> None:

@@ -153,8 +153,8 @@ class Instance:
 
     # --- trials -------------------------------------------------------------------------------------------------------
 
-    def try_step(self, seed: int) -> bool:
-        """Takes a step on uniform noise, or else on random bits, and returns whether the module accepts either.
+    def try_step(self, seed: int) -> list[Tensor | float | None]:
+        """Takes a step on uniform noise, or else on random bits, and returns its loss in a list, if either is accepted.
 
         Raises:
             ContractError: the step shows that the module does not fit the data.
@@ -168,14 +168,19 @@ class Instance:
         call += f" with x of the shape {noise.shape}"
         if design.is_conditional:
             call += f" and y below {design.known['classes']}"
+        losses: list[Tensor | float | None] = []
+
+        def attempt(x: NDArray[Any]) -> None:
+            losses.append(self._call(self.tensor(x), y, 0, 1))
+
         with self.trainer.training(seed):
-            attempts = (partial(self._call, self.tensor(x), y, 0, 1) for x in (noise, noise.round()))
-            is_accepted = any(contract.tried(one, call, _LABEL_HINT) for one in attempts)
+            if not contract.tried(partial(attempt, noise), call, _LABEL_HINT):
+                contract.tried(partial(attempt, noise.round()), call, _LABEL_HINT)
         if design.method == "loss":
-            if is_accepted:
+            if losses:
                 contract.require_gradients(self.network)
             self.network.zero_grad()
-        return is_accepted
+        return losses
 
     def trial_classes(self, n: int) -> NDArray[np.int64]:
         """Returns n classes, of which the first is the largest."""
@@ -187,8 +192,9 @@ class Instance:
             return self._lightning.step(x, y, k, steps)
         if self.design.method == "train_step":
             return contract.own_step(self.network, x, self.design.labels(y))
-        self.loss(self.network, x, y).backward()  # type: ignore[no-untyped-call]
-        return None
+        loss = self.loss(self.network, x, y)
+        loss.backward()  # type: ignore[no-untyped-call]
+        return loss.detach()
 
     # --- state --------------------------------------------------------------------------------------------------------
 

@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from types import SimpleNamespace
 from typing import Any, Self, final
 
 import torch
@@ -31,15 +30,14 @@ class LightningSteps:
     A move counts as an epoch. Nothing is logged or validated, and the hooks that load data are not called.
 
     Raises:
-        ContractError: the module has no optimiser, or needs a validation loss or a callback.
+        ContractError: the module has no optimiser, or needs a logged metric, a callback or the length of training.
     """
 
     def __init__(self, module: Any) -> None:
         self._module = module
         self._form: str | None = None
         self._takes_index = len(parameters_of(module.training_step)) > 1
-        self._trainer = SimpleNamespace(global_step=0, current_epoch=0, optimizers=[], logger=_Ignored(), loggers=[])
-        vars(self._trainer).update(global_rank=0, local_rank=0, world_size=1, is_global_zero=True, training=True)
+        self._trainer = _Trainer()
         self._optimizers: list[Optimizer] = self._trainer.optimizers
         self._schedulers: list[dict[str, Any]] = []
         with self._attached():
@@ -50,6 +48,7 @@ class LightningSteps:
     def step(self, x: Tensor, y: Tensor, k: int, steps: int) -> Tensor | None:
         """Takes step k of a move, and returns its loss if the module gives one."""
         module = self._module
+        self._trainer.is_last_batch = k == steps - 1
         with self._attached():
             if k == 0:
                 module.on_train_epoch_start()
@@ -88,7 +87,7 @@ class LightningSteps:
             )
         on_plateau = any(isinstance(one["scheduler"], ReduceLROnPlateau) for one in self._schedulers)
         if on_plateau and self._module.automatic_optimization:
-            raise ContractError(f"{name} lowers its rate on a plateau, but nothing is validated; use another scheduler")
+            raise ContractError(f"{name} lowers its rate on a plateau, but no metric is logged; use another scheduler")
         if self._module.configure_callbacks():
             raise ContractError(f"{name} configures callbacks, which are not run; move their work into its hooks")
         for optimizer in self._optimizers:
@@ -194,6 +193,33 @@ class LightningSteps:
             self._module.trainer = None
             for name in methods:
                 del vars(self._module)[name]
+
+
+@final
+class _Trainer:
+    """The attributes of Lightning's trainer that a game can give."""
+
+    global_rank = local_rank = 0
+    world_size = 1
+    is_global_zero = training = True
+    loggers = ()
+
+    def __init__(self) -> None:
+        self.global_step = 0
+        self.current_epoch = 0
+        self.is_last_batch = False
+        self.optimizers: list[Optimizer] = []
+        self.logger = _Ignored()
+
+    def __getattr__(self, name: str) -> Any:
+        raise _MissingAttributeError(
+            f"the LightningModule reads trainer.{name}, but a game has no Trainer, and a player does not know how many "
+            "moves it will make; give that value as an argument of the constructor, in model.options"
+        )
+
+
+class _MissingAttributeError(ContractError, AttributeError):
+    """The module reads an attribute that the stand-in for the trainer lacks."""
 
 
 @final

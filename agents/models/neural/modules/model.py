@@ -31,7 +31,10 @@ from .schedule import Schedule
 from .stacked import possible_stacks, run_stacked
 from .trial import try_module
 
-_WITHOUT_SCORES = "a module is scored through a predictor, which needs a label that its methods take as a parameter y"
+_WITHOUT_SCORES = (
+    "a module is scored through a predictor, which needs a label that its methods take as a parameter y, and an "
+    "exchange of rows instead of parameters"
+)
 
 _SHARES = "<class shares>"
 """The name under which the class shares are averaged with the parameters."""
@@ -66,7 +69,7 @@ class ModuleModel:
     The module is in training mode during steps, and samples in evaluation mode without gradients. The global random
     generators are seeded from `rng`. `state` holds the module's tensors and extra state, and all else that training
     changes, such as optimisers and counters. A change inside a library's object is usually noticed only if that has a
-    `state_dict`. A class whose instances share a trained layer, or the state from which they sample, is refused.
+    `state_dict`. A class whose instances share a trained layer, or other state that training changes, is refused.
 
     On a GPU, the module first runs as it was written, and then with the GPU as torch's default device. If it still
     mixes devices, `auto` moves it to the CPU. Kernels are deterministic where torch has such kernels, and it warns of

@@ -7,6 +7,7 @@ import torch
 from torch import Tensor
 from torch.overrides import TorchFunctionMode
 
+from ..stacks.layout import UnstackableError
 from ..tensors import StackedStreams, for_each_player
 
 _DRAWING = {torch.rand, torch.randn, torch.randint, torch.randperm, torch.normal, torch.bernoulli, torch.multinomial}
@@ -19,16 +20,29 @@ _FILLING = {Tensor.normal_, Tensor.uniform_, Tensor.bernoulli_, Tensor.exponenti
 class OwnStreams(TorchFunctionMode):
     """A context manager inside `vmap` in which torch's usual random functions draw from each player's generator.
 
-    `vmap` refuses all other random functions, so no number comes from a shared generator.
+    `vmap` refuses all other random functions, so no number comes from a shared generator. An error of torch is raised
+    again at the end of the block, because code that has caught it may have taken another path than it would alone.
     """
 
     def __init__(self, streams: StackedStreams) -> None:
         self._streams = streams
+        self._error: Exception | None = None
+
+    def __exit__(self, kind: Any, error: Any, traceback: Any) -> None:
+        super().__exit__(kind, error, traceback)  # type: ignore[no-untyped-call]
+        if error is None and self._error is not None:
+            raise self._error
 
     def __torch_function__(
         self, func: Any, types: Any, args: Sequence[Any] = (), kwargs: Mapping[str, Any] | None = None
     ) -> Any:
-        options = kwargs or {}
+        try:
+            return self._result(func, args, kwargs or {})
+        except Exception as error:
+            self._error = error
+            raise
+
+    def _result(self, func: Any, args: Sequence[Any], options: Mapping[str, Any]) -> Any:
         if func in _DRAWING:
             return self._drawn(func, *args, **options)
         if func in _FILLING:
@@ -43,6 +57,9 @@ class OwnStreams(TorchFunctionMode):
         return result
 
     def _drawn(self, function: Callable[..., Tensor], *arguments: Any, **options: Any) -> Tensor:
+        if options.pop("generator", None) is not None:
+            raise UnstackableError("their code draws from a generator of its own")
+
         def draw(player: int, *tensors: Tensor) -> Tensor:
             remaining = iter(tensors)
             own = [next(remaining) if isinstance(one, Tensor) else one for one in arguments]

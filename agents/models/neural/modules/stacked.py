@@ -4,7 +4,7 @@ Nothing of one player reaches another, and each module gets the minibatches and 
 alone. Three guards ensure that only the rounding differs:
 
 1. All modules hold only tensors, which the stack substitutes, and plain values, which are equal; see `layout_of`.
-2. Their code changes no attribute and no tensor, and uses no global generator that the stack cannot substitute.
+2. Their code keeps no state, catches no error of `vmap`, and uses no global generator that the stack cannot substitute.
 3. In every stack, one player in turn is also computed alone. Its first samples, or the loss and the gradients of its
    first step, must agree with those of the stack.
 
@@ -12,8 +12,9 @@ If a guard fails, the results of the stack are discarded, and each module is com
 """
 
 import warnings
-from collections.abc import Callable, Iterator, Sequence
-from functools import partial
+import weakref
+from collections.abc import Iterator, Sequence
+from contextlib import nullcontext
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -176,20 +177,31 @@ def _require_no_effects(stack: Stack, random_states: object) -> None:
 
 def _rehearse(member: _Member) -> None:
     """Runs a copy of a module alone, to find the effects that must not happen under `vmap` even once."""
-    own = member.layout.tensors
-    copies = [one.detach().clone().requires_grad_(one.requires_grad) for one in own]
     with WatchedTensors() as watched:
-        _values_alone(member, partial(with_tensors, member.instance.network, own, copies))
+        keeps_state = _keeps_state(member)
     if watched.uses_autocast:
         raise UnstackableError("they use autocast")
     if watched.keeps_tensors():
         raise UnstackableError("their code keeps tensors outside the module")
+    if keeps_state:
+        raise UnstackableError("their code keeps state between calls")
+
+
+def _keeps_state(member: _Member) -> bool:
+    """Returns whether a second call of a copy gives other values, or a weak table has an entry for that copy."""
+    own = member.layout.tensors
+    copies = [one.detach().clone().requires_grad_(one.requires_grad) for one in own]
+    with member.instance.trainer.mode.training() if isinstance(member.job, Training) else nullcontext():
+        network = with_tensors(member.instance.network, own, copies)
+    first, second = (_values_alone(member, network) for _ in range(2))
+    is_finite = all(np.isfinite(one).all() for one in first if one is not None)
+    return (is_finite and not _agree(first, second)) or any(map(weakref.getweakrefcount, network.modules()))
 
 
 def _compare(stacked: Sequence[Tensor | None], members: Sequence[_Member], witness: int) -> None:
     """Raises an error unless the witness has the values of the stack, `[players, …]`, when it is computed alone."""
     member = members[witness]
-    expected = _values_alone(member, lambda: member.instance.network)
+    expected = _values_alone(member, member.instance.network)
     if member.instance.layout().key != member.layout.key:
         raise UnstackableError("their code changes an attribute")
     found = [None if one is None else as_array(one[witness]) for one in stacked]
@@ -211,15 +223,14 @@ def _agree(found: _Values, expected: _Values) -> bool:
     return True
 
 
-def _values_alone(member: _Member, get_network: Callable[[], nn.Module]) -> _Values:
+def _values_alone(member: _Member, network: nn.Module) -> _Values:
     """Returns the first samples of a job, or the loss and the gradients of its first step."""
     instance, job, _ = member
     if isinstance(job, Sampling):
         with instance.trainer.running(job.seed), torch.no_grad():
-            return [as_array(instance.draw(get_network(), instance.tensor(job.chunks()[0]).clone()))]
+            return [as_array(instance.draw(network, instance.tensor(job.chunks()[0]).clone()))]
     rows = job.minibatches[0]
     with instance.trainer.training(job.seed):
-        network = get_network()
         loss = instance.loss(network, instance.tensor(job.x[rows]).clone(), instance.tensor(job.y[rows]).clone())
         parameters = [one for one in structure_of(network)[1] if one.requires_grad]
         gradients = torch.autograd.grad(loss, parameters, allow_unused=True)

@@ -74,6 +74,8 @@ def structure_of(network: nn.Module) -> tuple[list[object], list[Tensor]]:
         attributes = vars(part)
         if any(attributes[name] for name in _HOOKS):
             raise UnstackableError(f"a layer of the type {type(part).__name__} has hooks")
+        if "parametrizations" in part._modules:  # Torch gives each such layer a class of its own.
+            raise UnstackableError("a layer has a parametrisation, such as spectral_norm")
         structure.append(id(type(part)))
         structure += [(name, numbers.get(id(child))) for name, child in part._modules.items()]
         own = {name: value for name, value in attributes.items() if name not in _OF_EVERY_MODULE}

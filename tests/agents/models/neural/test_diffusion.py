@@ -116,13 +116,14 @@ def test_a_scheduler_keeps_its_tables_on_the_cpu(name: str, monkeypatch: pytest.
         raise StopIteration(noisy.device)
 
     unet = SimpleNamespace(config=SimpleNamespace(in_channels=1, out_channels=1, num_class_embeds=None))
+    unet.device = torch.device("meta")
     module = Diffusion(unet, (1, 4, 4), 1, scheduler=f"{name}Scheduler")
     monkeypatch.setattr(module, "_predict", first_prediction)
     monkeypatch.setattr("nashgossip.agents.models.neural.modules.denoising._stream", lambda device: None)
     scheduler = type(module._scheduler)
     set_timesteps = scheduler.set_timesteps
     monkeypatch.setattr(scheduler, "set_timesteps", lambda self, *given, device=None: set_timesteps(self, *given))
-    with torch.device("meta"), pytest.raises(StopIteration, match="meta"):
+    with pytest.raises(StopIteration, match="meta"):
         module.sample(2)
 
 

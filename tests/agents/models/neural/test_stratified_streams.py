@@ -51,7 +51,7 @@ def test_a_dependency_network_stratifies_within_the_class():
 
 
 def test_a_stack_of_stratified_and_plain_players_generates_what_each_does_alone(monkeypatch):
-    monkeypatch.setattr(stacking, "_LEAST", 2)
+    monkeypatch.setattr(stacking, "FEWEST", 2)
     monkeypatch.setattr(stacking, "usable_cpus", lambda: 1)  # one stack holds all three
     models = [hvae(k) for k in range(3)]
     alone, stacked = ([np.random.default_rng(0), stratified(1), stratified(2)] for _ in range(2))

@@ -1,6 +1,8 @@
 """However a module is written, a player sends in a group of twenty what it sends alone, on every engine."""
 
-from functools import partial
+from collections import Counter, deque
+from functools import cache, partial
+from weakref import WeakKeyDictionary
 
 import numpy as np
 import pytest
@@ -15,7 +17,7 @@ from nashgossip.games import Space, Variable
 
 from . import games
 from .games import GROUP
-from .ways import SIZE, WAYS, Plain
+from .ways import BETAS, SIZE, WAYS, Plain
 
 SPACE = Space((Variable("x", "real", (SIZE,)),))
 
@@ -138,6 +140,56 @@ def test_each_player_in_turn_is_compared_with_the_stack():
     assert reasons(models) == {"a player's values in a stack differed from those alone"}
 
 
+COUNTS = {"strong": Counter(), "weak": WeakKeyDictionary(), "id": Counter()}
+
+
+class CountsOutside(Plain):
+    def __init__(self, table, delay):
+        super().__init__()
+        self.table, self.delay = table, delay
+
+    def loss(self, x):
+        key = id(self) if self.table == "id" else self
+        steps = COUNTS[self.table][key] = COUNTS[self.table].get(key, 0) + 1
+        return super().loss(x) + max(steps - self.delay, 0) * self.encoder(x).square().sum(1)
+
+
+@pytest.mark.parametrize(("table", "delay"), [("strong", 2), ("weak", 2), ("id", 0)])
+def test_a_module_with_a_counter_outside_itself_plays_alone(table, delay):
+    models, alone = (group(CountsOutside, options={"table": table, "delay": delay}) for _ in range(2))
+    assert_same_messages(models, alone)
+    assert None not in reasons(models)
+
+
+class SharesABank(Plain):
+    """Only its loss reads the rows of other instances."""
+
+    bank = deque(maxlen=4)  # noqa: RUF012
+
+    def loss(self, x):
+        self.bank.append(x)
+        return super().loss(x - torch.cat(list(self.bank)).mean(0))
+
+
+LOG, NOISE = [], np.random.default_rng(0)
+
+
+class SharesOnlyALogAndConstants(Plain):
+    def loss(self, x):
+        loss = super().loss(x * gains() * BETAS[:SIZE].to(x)).mean() * NOISE.random()
+        LOG.append(loss.detach())
+        return loss
+
+
+@cache
+def gains():
+    return torch.linspace(1, 2, SIZE)
+
+
+def test_instances_may_share_a_log_a_generator_and_constants():
+    assert move(ModuleModel(SPACE, SharesOnlyALogAndConstants, steps=2, device="cpu"), 0, 0)["x"].shape == (6, SIZE)
+
+
 class SharesAList(Plain):
     seen = []  # noqa: RUF012
 
@@ -167,7 +219,13 @@ class SharesALayer(Plain):
 
 
 @pytest.mark.parametrize(
-    ("module", "shared"), [(SharesAList, "state"), (SharesATensor, "state"), (SharesALayer, "the parameter decoder.0")]
+    ("module", "shared"),
+    [
+        (SharesABank, "tensors"),
+        (SharesAList, "state"),
+        (SharesATensor, "state"),
+        (SharesALayer, "the parameter decoder.0"),
+    ],
 )
 def test_instances_that_share_what_they_learn_are_refused(module, shared):
     with pytest.raises(ValueError, match=f"all instances of {module.__name__} share {shared}"):

@@ -291,6 +291,16 @@ class HasItsOwnModeSwitch(Plain):
         return self.gain * self.decoder(z)
 
 
+@way(stacks=False)
+class CatchesErrors(Plain):
+    def loss(self, x):
+        try:
+            gain = 5.0 if x[0, 0] > 1 else 1.0
+        except RuntimeError:
+            gain = 1.0
+        return super().loss(gain * x)
+
+
 # --- modules with references ------------------------------------------------------------------------------------------
 
 

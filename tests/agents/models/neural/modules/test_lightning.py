@@ -95,6 +95,8 @@ def plateau(self):
     [
         ({"configure_optimizers": lambda self: None}, "returned 0 optimisers"),
         ({"configure_optimizers": plateau}, "plateau"),
+        ({"configure_optimizers": lambda self: self.trainer.estimated_stepping_batches}, "trainer.estimated_stepping"),
+        ({"training_step": lambda self, batch: self.trainer.max_epochs}, "reads trainer.max_epochs"),
         ({"configure_callbacks": lambda self: [object()]}, "callbacks"),
         ({"training_step": lambda self, batch: self.error(batch["image"].x)}, r"training_step.*(fails|failed)"),
     ],

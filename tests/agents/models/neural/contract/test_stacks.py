@@ -67,14 +67,14 @@ def test_a_group_sends_what_each_player_sends_alone(name):
     [
         {"play.runner": "rounds"},
         {"play.runner": "virtual", "network.compute.kind": "exponential"},
-        {"play.runner": "ray", "play.workers": 1, "network.compute.kind": "exponential"},
+        {"play.runner": "ray", "play.workers": 1, "play.mode": "synchronous", "cluster.players_per_actor": 1000},
     ],
     ids=lambda settings: settings["play.runner"],
 )
 def test_players_without_incoming_edges_send_what_they_send_alone(settings, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     game = games.start(WAYS, settings, device="cpu").advance(games.MOVES)
-    games.assert_sent_as_alone(game, in_rounds=settings["play.runner"] == "rounds")
+    games.assert_sent_as_alone(game, in_rounds=settings["play.runner"] != "virtual")
     networks = game.finish().summary["networks"]
     assert networks["stacked"] == GROUP * sum(way.stacks for way in WAYS.values())
     assert networks["stacked"] + sum(networks["alone"].values()) == GROUP * len(WAYS)

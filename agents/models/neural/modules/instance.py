@@ -62,6 +62,8 @@ class Instance:
             move_tensors(self.network, self.device)
         self._mode = ModeSwitch(self.network)
         self.trainer = Trainer(self.network, placement, self._mode, threads=design.threads)
+        if design.method == "loss":
+            self.trainer.adam = Adam((), _BETAS)
         self.stacking = StackStatus(FEWEST_STACKED, design.obstacle)
         self.is_new = True
         self.creates: bool | None = None
@@ -136,7 +138,7 @@ class Instance:
         self.creates = may_create and self._untrained.adopt()
         self._parameters = list(self.network.parameters())
         if self.design.method == "loss":
-            self.trainer.adam = Adam(self._parameters, _BETAS)
+            self.trainer.adam.parameters = [*self._parameters]
 
     def layout(self) -> Layout:
         """Returns the present layout of the module, or raises `UnstackableError` if a stack is unsafe or slower."""

@@ -112,8 +112,6 @@ def _guarded(task: Task, members: Sequence[_Member]) -> Sequence[Any]:
 def _train(members: Sequence[_Member], witness: int) -> Sequence[Any]:
     """Takes the steps of all modules. If a value is not finite, it returns no losses and leaves them untrained."""
     instances, jobs, _ = zip(*members, strict=True)
-    for instance in instances:
-        instance.complete(may_create=False)
     first = members[0].instance
     starts = np.cumsum([0, *(len(job.x) for job in jobs[:-1])])
     x = first.tensor(np.concatenate([job.x for job in jobs]))
@@ -143,6 +141,8 @@ def _train(members: Sequence[_Member], witness: int) -> Sequence[Any]:
         return ()
     _require_no_effects(stack, random_states)
     stack.write()
+    for instance in instances:
+        instance.complete(may_create=False)
     return [dict(enumerate(own, job.taken + 1)) for job, own in zip(jobs, by_player.tolist(), strict=True)]
 
 

@@ -15,8 +15,8 @@ GROUP, ROWS, MOVES = 20, 12, 2
 OBSERVER = "observer"
 
 
-def start(names, settings, **options):
-    """Returns a game with a group for each of the named ways. Each player has rows of another shape."""
+def played(names, settings, **options):
+    """Returns a run with a group for each of the named ways. Each player has rows of another shape."""
     sites = [f"{name} {k}" for name in names for k in range(GROUP)]
     rng = np.random.default_rng(0)
     x = np.concatenate([rng.exponential(size=(ROWS, SIZE)) @ rng.normal(size=(SIZE, SIZE)) for _ in [*sites, OBSERVER]])
@@ -26,11 +26,12 @@ def start(names, settings, **options):
     common = {"model.kind": "conditional-gaussian", "model.players": players, "play.moves": MOVES, "play.samples": 6}
     common |= {"data.holdout": 0, "data.test_share": 0, "play.measure": 0, "play.baseline": False, "after_play": []}
     graph = nx.DiGraph((site, OBSERVER) for site in sites)
-    return ng.start(data, player="site", graph=graph, settings=common | settings, progress=False)
+    return ng.run_data(data, player="site", graph=graph, settings=common | settings, progress=False)
 
 
-def assert_sent_as_alone(game, *, in_rounds):
+def assert_sent_as_alone(run, *, in_rounds):
     """Compares the message that the observer holds from each player with that of the player built by itself."""
+    game = ng.start(run, progress=False)
     held = game.messages(OBSERVER)
     differing = set()
     for blueprint in blueprints(game._game, game.experiment.seed):

@@ -73,9 +73,9 @@ def test_a_group_sends_what_each_player_sends_alone(name):
 )
 def test_players_without_incoming_edges_send_what_they_send_alone(settings, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    game = games.start(WAYS, settings, device="cpu").advance(games.MOVES)
-    games.assert_sent_as_alone(game, in_rounds=settings["play.runner"] != "virtual")
-    networks = game.finish().summary["networks"]
+    run = games.played(WAYS, settings, device="cpu")
+    games.assert_sent_as_alone(run, in_rounds=settings["play.runner"] != "virtual")
+    networks = run.summary["networks"]
     assert networks["stacked"] == GROUP * sum(way.stacks for way in WAYS.values())
     assert networks["stacked"] + sum(networks["alone"].values()) == GROUP * len(WAYS)
 
@@ -91,7 +91,7 @@ def test_players_without_incoming_edges_send_what_they_send_alone(settings, tmp_
 )
 def test_a_run_says_how_many_players_were_stacked_or_why_not(name, options, line, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    assert line in str(games.start([name], {"play.runner": "rounds"}, device="cpu", **options).finish())
+    assert line in str(games.played([name], {"play.runner": "rounds"}, device="cpu", **options))
 
 
 class WithCriterion(Plain):

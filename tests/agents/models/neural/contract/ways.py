@@ -414,6 +414,21 @@ class Lazy(Plain):
 
 
 @way(stacks=False)
+class CreatesAParameterInItsFirstStep(Plain):
+    def __init__(self):
+        super().__init__()
+        self.centre = None
+
+    def loss(self, x):
+        if self.centre is None:
+            self.centre = nn.Parameter(x.mean(0))
+        return super().loss(x - self.centre)
+
+    def sample(self, n):
+        return super().sample(n) + self.centre
+
+
+@way(stacks=False)
 class TossesCoins(Plain):
     def loss(self, x):
         return super().loss(x if random.random() < 0.9 else -x)

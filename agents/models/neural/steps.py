@@ -83,9 +83,6 @@ def has_secret_gaps(plan: PrivacyPlan | None) -> bool:
 _MOST_NUMBERS, _MOST_ROWS = 2**23, 128
 """Limits on the size of one chunk of per-sample gradients, as a number of floats and as a number of rows."""
 
-_MOST_NUMBERS_ON_GPU = 2**27
-"""A CPU is fastest if a chunk stays in its cache, whereas a GPU is idle with so few rows."""
-
 
 @final
 class PrivateSteps:
@@ -230,8 +227,7 @@ class PrivateSteps:
             return weight * call_with_weights(self._module, parameters, lambda: losses.loss(alone)).sum()
 
         row_gradients = vmap(grad(row_loss), in_dims=(None, 0), randomness="different")  # for dropout
-        most = _MOST_NUMBERS if all(p.is_cpu for p in parameters.values()) else _MOST_NUMBERS_ON_GPU
-        chunk = max(1, min(_MOST_ROWS, most // sum(p.numel() for p in parameters.values())))
+        chunk = max(1, min(_MOST_ROWS, _MOST_NUMBERS // sum(p.numel() for p in parameters.values())))
         for rows in cut(losses.rows, chunk):
             gradients = list(row_gradients(parameters, rows).values())
             finite = torch.stack([g.reshape(length(rows), -1).sum(1).isfinite() for g in gradients]).all(0)

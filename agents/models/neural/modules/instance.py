@@ -142,6 +142,8 @@ class Instance:
 
     def layout(self) -> Layout:
         """Returns the present layout of the module, or raises `UnstackableError` if a stack is unsafe or slower."""
+        if self.device.type != "cpu":
+            raise UnstackableError("they are on a GPU")
         if any(type(part).train is not nn.Module.train for part in self.network.modules()):
             raise UnstackableError("a layer has its own method train")
         if sum(p.numel() for p in self.network.parameters() if not nn.parameter.is_lazy(p)) > _MOST_STACKED_WEIGHTS:
@@ -151,7 +153,7 @@ class Instance:
         key, tensors = layout_of(self.network)
         if sum(map(Tensor.numel, tensors)) > 2 * _MOST_STACKED_WEIGHTS:
             raise UnstackableError("their buffers are too large")
-        return Layout(key + repr((self._mode.fixed_names, self.trainer.placement)).encode(), tensors)
+        return Layout(key + repr(self._mode.fixed_names).encode(), tensors)
 
     # --- trials -------------------------------------------------------------------------------------------------------
 

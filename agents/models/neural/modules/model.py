@@ -96,7 +96,7 @@ class ModuleModel:
         seed: the seed of the initial weights.
         device: `auto`, `cpu`, `cuda`, …. `auto` selects a CUDA device if there is one and the module works on it.
         threads: the number of threads per CPU operation.
-        stacked: whether 16 or more small modules may run as one stacked network, if that changes only the rounding.
+        stacked: whether 16 or more small modules may run as one stacked network on the CPU, if that is safe.
         tries: whether the constructor tries other instances of the module on noise, and discards them.
 
     Raises:

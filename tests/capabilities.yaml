@@ -55,7 +55,6 @@ a Lightning module: agents/models/neural/modules/test_lightning.py::test_a_playe
 a compiled module: agents/models/neural/modules/test_compiled.py::test_a_compiled_object_plays[False]
 averaged modules: agents/models/neural/modules/test_averaged.py::test_sites_with_other_means_and_spreads_end_at_the_pooled_moments
 every way to write a module, in a stack: agents/models/neural/contract/test_stacks.py::test_a_group_sends_what_each_player_sends_alone
-every way to write a module, on a second device: agents/models/neural/contract/test_devices.py::test_no_device_is_mixed_and_no_parameter_is_lost
 hierarchical VAE: agents/models/neural/test_hvae.py::test_it_keeps_the_protocol
 flows: agents/models/neural/test_flow.py::test_flows_keep_to_the_protocol
 diffusion: agents/models/neural/test_diffusion.py::test_it_plays_by_the_protocol

@@ -16,8 +16,6 @@ from .....stored_states import through_store
 from .imitated_gpu import GPU, imitated_gpu
 from .ways import SIZE, WAYS, GlobalTensor, Plain
 
-pytestmark = pytest.mark.slow  # Deterministic kernels import torch's compiler.
-
 SPACE = Space((Variable("x", "real", (SIZE,)),))
 SOURCES = [Source(SPACE.batch({"x": np.random.default_rng(0).exponential(size=(40, SIZE))}), 1.0, own=True)]
 

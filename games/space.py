@@ -392,7 +392,7 @@ def gathered(batches: Sequence[Batch], picks: Sequence[NDArray[Any]]) -> Batch:
     """Concatenates the rows at the given indices of each batch, without their groups. The batches have one space."""
     parts = [(batch.arrays, rows) for batch, rows in zip(batches, picks, strict=True)]
     space = batches[0].space
-    joined = {name: np.concatenate([arrays[name][rows] for arrays, rows in parts]) for name in space.names}
+    joined = {name: np.concatenate([arrays[name].take(rows, 0) for arrays, rows in parts]) for name in space.names}
     return batches[0]._derive(space, joined)
 
 

@@ -145,8 +145,15 @@ class Encoding:
 
 def standardising(values: NDArray[Any], weights: Array | None = None) -> tuple[Array, Array]:
     """Returns the map that gives each column the mean 0 and the variance 1. The rows may have `weights`, `[n]`."""
-    mean = np.average(values, axis=0, weights=weights)
-    return mean, standard_scale(mean, np.average((values - mean) ** 2, axis=0, weights=weights))
+    mean = _average(values, weights)
+    return mean, standard_scale(mean, _average((values - mean) ** 2, weights))
+
+
+def _average(values: NDArray[Any], weights: Array | None) -> Any:
+    """Returns `np.average` over the rows, whose checks take longer than the sum of a small table."""
+    if weights is None:
+        return values.mean(axis=0)
+    return (values * weights.reshape(-1, *[1] * (values.ndim - 1))).sum(axis=0) / weights.sum()
 
 
 def standard_scale(mean: Array, variance: Array) -> Array:

@@ -3,7 +3,7 @@
 import os
 import secrets
 import sys
-from collections.abc import Callable, Container, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass
 from functools import lru_cache
@@ -197,8 +197,8 @@ class Batchable(Protocol):
 
     def at_once(
         self, method: str, models: Sequence[Any], requests: Sequence[tuple[Any, ...]]
-    ) -> Sequence[tuple[Any] | None]:
-        """Calls `method` on all models in one batched operation, and returns one entry per model.
+    ) -> Iterable[tuple[Any] | None]:
+        """Calls `method` on all models in one batched operation, and gives one entry per model, which may be lazy.
 
         `requests` holds the arguments for each model. A returned entry is the tuple `(result,)`, or None if the model
         could not be batched and must be called separately. In that case, the model and its random stream are left
@@ -479,7 +479,13 @@ def busy_players() -> list[Hashable]:
     >>> busy_players()
     []
     """
-    return [player for waiting in list(_WAITING.values()) for player in waiting.players()]
+    return list(dict.fromkeys(player for waiting in list(_WAITING.values()) for player in waiting.players()))
+
+
+def players_waited_for() -> Sequence[Hashable]:
+    """Returns the players of the innermost `WaitingFor` block of this thread, in their order."""
+    waiting = _WAITING.get(get_ident())
+    return () if waiting is None else waiting.players()
 
 
 class LearningProgress(NamedTuple):

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from functools import partial
-from itertools import accumulate
+from itertools import pairwise
 from typing import NamedTuple, final
 
 import numpy as np
@@ -63,23 +63,40 @@ def allocated_indices(weights: Array, n: int, rng: np.random.Generator) -> Indic
     return np.repeat(np.arange(len(weights)), allocate(weights, n, rng))
 
 
-def stratified_picks(sources: Sequence[Source], n: int, rng: np.random.Generator) -> list[Indices]:
-    """Samples n rows by their weights, and returns their indices in each source. Large sources take no longer.
+def stratified_picks(mixtures: Sequence[Sequence[Source]], uniform: Array) -> list[Indices]:
+    """Samples n rows of each mixture by their weights, and returns their indices in each source of each mixture.
 
     The rows are laid along a line, on which each takes the length of its weight. One row is drawn from each of n equal
-    parts of that line.
+    parts of that line, so large sources take no longer. The picks of a mixture do not depend on the other mixtures.
+
+    Arguments:
+        mixtures: the sources of each player. Each has rows and a weight.
+        uniform: random numbers in [0, 1), `[players, n]`.
 
     >>> from nashgossip.games import Space, Variable
     >>> batch = Space((Variable("x", "real"),)).batch({"x": [0.0, 1.0]})
-    >>> stratified_picks([Source(batch, 0.25), Source(batch, 0.5)], 6, np.random.default_rng(0))
+    >>> stratified_picks([[Source(batch, 0.25), Source(batch, 0.5)]], np.full((1, 6), 0.5))
     [array([0, 1]), array([0, 0, 1, 1])]
     """
-    weights = [0.0, *accumulate(source.weight for source in sources)]
-    starts = [0, *accumulate(len(source.batch) for source in sources)]
-    points = (np.arange(n) + rng.random(n)) * (weights[-1] / n)
-    rows = np.minimum(np.interp(points, weights, starts).astype(np.int64), starts[-1] - 1)
-    cuts = rows.searchsorted(starts).tolist()
-    return [rows[cuts[k] : cuts[k + 1]] - starts[k] for k in range(len(sources))]
+    n = uniform.shape[1]
+    sources = [source for mixture in mixtures for source in mixture]
+    lengths = np.array([len(source.batch) for source in sources])
+    sizes = np.array(list(map(len, mixtures)))
+    is_source = np.arange(sizes.max()) < sizes[:, None]
+    weights = np.zeros((len(mixtures), 1 + sizes.max()))
+    weights[:, 1:][is_source] = [source.weight for source in sources]
+    sums = weights.cumsum(axis=1)
+    bounds = sums / sums[:, -1:] * n
+
+    points = np.arange(n) + uniform
+    parts = np.minimum(bounds.astype(np.int64), n - 1)
+    points_before = parts + (np.take_along_axis(uniform, parts, axis=1) < bounds - parts)
+    counts = np.diff(points_before)[is_source]
+    starts = bounds[:, :-1][is_source].repeat(counts)
+    widths = np.diff(bounds)[is_source].repeat(counts)
+    limits = lengths.repeat(counts)
+    rows = np.minimum(((points.ravel() - starts) / widths * limits).astype(np.int64), limits - 1)
+    return [rows[start:end] for start, end in pairwise([0, *counts.cumsum().tolist()])]
 
 
 def minibatches(sources: Sequence[Source], size: int, steps: int, rng: np.random.Generator) -> Iterator[list[Indices]]:

@@ -30,9 +30,9 @@ from ..schedule_accounting import ScheduleAccountant, StepAccountant, dp_sgd_acc
 from ..seeding import seed_of, seeded_globals
 from .adapting.attributes import Path, Snapshot
 from .adapting.side_effects import require_no_side_channel, require_rows_apart
-from .stacks.layout import Layout, UnstackableError, layout_of
-from .stacks.stacking import FEWEST, Answers, run_in_stacks
-from .stacks.status import TURNED_OFF, StackStatus
+from .population.layout import Layout, UnstackableError, layout_of
+from .population.member import TURNED_OFF, Member
+from .stacked_models import FEWEST, Answers, run_in_stacks
 from .steps import PrivateSteps, RowLosses, SourceRows
 from .tensors import Rows, TorchStream, as_array, to_batch, torch_stream
 from .trainer.adam import Adam
@@ -44,7 +44,7 @@ from .trainer.weights import learned_tensors, load_arrays
 
 _INTERNAL = {
     *("accountant", "_mode", "_trainer", "_private", "_query", "_requested_device", "_row_encoding"),
-    *("_stacking", "_settings_key", "_untrained_values", "_harmless_paths", "_pace", "_taken"),
+    *("_member", "_settings_key", "_untrained_values", "_harmless_paths", "_pace", "_taken"),
 }
 """The attributes of `TorchModel` that are neither settings of a model nor changed by its subclass."""
 
@@ -185,7 +185,8 @@ class TorchModel[Net: nn.Module](ABC):
         self._taken = 0
         self._first = self._trained_state() if anew else None
         self._epochs = epochs
-        self._stacking = StackStatus(FEWEST, None if stacked else TURNED_OFF)
+        self._member = Member(self._trainer, self._layout, FEWEST, None if stacked else TURNED_OFF)
+        self._member.is_exposed = True
         self.accountant: StepAccountant | None = None
         self._private: PrivateSteps | None = None
         self._row_encoding = Encoding()
@@ -260,7 +261,7 @@ class TorchModel[Net: nn.Module](ABC):
             MemoryLimitError: memory ran out. The model is left unchanged.
             PrivacyError: with a privacy budget, `losses` was found to use private rows outside of DP-SGD.
         """
-        self._stacking.has_played = True
+        self._member.has_played = True
         before = self._other_state()
         try:
             if self.accountant is not None:
@@ -345,7 +346,7 @@ class TorchModel[Net: nn.Module](ABC):
         steps in their next call of `learn`. Only built-in networks that implement `draw` are stacked, and only without
         a privacy budget, `epochs` and `anew`. The key of other models is None.
         """
-        layout = self._stacking.layout_for("training", self._layout)
+        layout = self._member.layout_for("training")
         if layout is None:
             return None
         return self._settings_key, layout.key, self._next_steps
@@ -357,12 +358,14 @@ class TorchModel[Net: nn.Module](ABC):
     def _layout(self) -> Layout:
         if self.accountant is not None or self._epochs is not None or self._first is not None:
             raise UnstackableError("they have a privacy budget, or the option epochs or anew")
+        if self.device.type != "cpu":
+            raise UnstackableError("they are on a GPU")
         if not self._mode.stackable or type(self).generate is not TorchModel.generate:
             raise UnstackableError("this kind of network cannot be stacked")
         return layout_of(self.network)
 
     def _computation(self) -> Computation | None:
-        return self._stacking.computation(self.device)
+        return self._member.computation()
 
     def _plain_settings(self) -> dict[str, Any]:
         attributes = without(vars(self), *_INTERNAL)

@@ -67,7 +67,9 @@ class Snapshot:
         self._always_saved = (Tensor, np.ndarray) if saves_constants else ()
         self._adopted: set[Path] = set()
         # Each path has its object, and a copy of the content of that object.
-        self._records = {path: (slot.value, _copied(slot.value)) for path, slot in self._slots().items()}
+        slots = self._slots()
+        self._records = {path: (slot.value, _copied(slot.value)) for path, slot in slots.items()}
+        self._places = [(path, slot.place) for path, slot in slots.items() if isinstance(slot.value, Tensor)]
 
     def adopt(self) -> bool:
         """Adds the parameters, layers and other objects that the model has created since, and returns whether it has.
@@ -124,6 +126,13 @@ class Snapshot:
                     "constructor, and change only its tensors and numbers"
                 ) from None
         return saved
+
+    def saved_tensors(self) -> list[State]:
+        """Returns `saved_changes` faster, if constants are saved and only the values of tensors can have changed."""
+        return [
+            {"path": list(path), "value": encoded(self._records[path][0]), "in_place": True, "place": place}
+            for path, place in self._places
+        ]
 
     def load_changes(self, saved: Sequence[State]) -> None:
         """Applies a result of `saved_changes`, and undoes the other changes.

@@ -24,7 +24,8 @@ class Design:
         is_conditional: whether its methods get the classes as `y`.
         batch: the batch size.
         threads: the number of threads per CPU operation.
-        obstacle: the reason for which its options keep the module from being stacked, or None.
+        stacked: whether the module may be computed together with others.
+        obstacle: the reason for which the way of its training keeps the module from that, or None.
     """
 
     module: type[nn.Module] | nn.Module
@@ -34,6 +35,7 @@ class Design:
     is_conditional: bool
     batch: int
     threads: int
+    stacked: bool
     obstacle: str | None
 
     @property

@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Iterator
+from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from typing import Any, final
 
@@ -14,8 +15,10 @@ from ...protocol import State, note_activity
 from ...seeding import has_accelerator, seeded_globals
 from ..adapting.attributes import Snapshot, decoded, encoded
 from ..adapting.moving import move_tensors
-from ..stacks.layout import Layout, UnstackableError, layout_of
-from ..stacks.status import StackStatus
+from ..population.guards import with_gradients
+from ..population.layout import Layout, UnstackableError, layout_of
+from ..population.member import TURNED_OFF, Member, Task
+from ..population.stack import Values
 from ..tensors import as_array
 from ..trainer.adam import Adam
 from ..trainer.devices import Placement
@@ -23,6 +26,7 @@ from ..trainer.modes import ModeSwitch
 from ..trainer.trainer import Trainer
 from . import contract
 from .design import Design
+from .draws import Draws
 from .jobs import Sampling, Training
 from .lightning import LightningSteps
 
@@ -47,7 +51,9 @@ class Instance:
         device: the device of the `placement`.
         network: the module.
         trainer: the object that runs it.
-        stacking: whether and why it plays alone.
+        member: its place in a population, or the reason for which it plays alone.
+        has_own_stream: whether it uses `Draws`. That depends only on the new module, and not on the other players.
+        may_run_beside_others: for each task, whether it may run in a thread beside other modules.
         is_new: whether it has neither been trained nor loaded a state.
         creates: whether its first step has created layers or other objects, or None before that step.
     """
@@ -64,7 +70,17 @@ class Instance:
         self.trainer = Trainer(self.network, placement, self._mode, threads=design.threads)
         if design.method == "loss":
             self.trainer.adam = Adam((), _BETAS)
-        self.stacking = StackStatus(FEWEST_STACKED, design.obstacle)
+        self.member = Member(self.trainer, self._layout, FEWEST_STACKED, design.obstacle)
+        layout = self.member.layout_for("training")
+        self._first_layout = layout
+        self.has_own_stream = layout is not None
+        is_large = False
+        if layout is not None and not design.stacked:
+            self.member.obstacle = TURNED_OFF
+        elif layout is not None:
+            self.member.obstacle = _size_obstacle(design, layout)
+            is_large = self.member.obstacle is not None
+        self.may_run_beside_others: dict[Task, bool] = dict.fromkeys(("training", "sampling"), is_large)
         self.is_new = True
         self.creates: bool | None = None
         self._lightning: LightningSteps | None = None
@@ -75,16 +91,20 @@ class Instance:
         self._parameters: list[nn.Parameter] = []
         self._untrained = Snapshot(self, {*vars(self), "_untrained"} - {"network"}, saves_constants=True)
 
-    def train(self, job: Training) -> dict[int, float]:
+    def train(self, job: Training, *, is_alone: bool = True) -> dict[int, float]:
         """Takes the steps of a move, and returns the known losses by the number of their step.
+
+        Unless the module `is_alone`, the global generators are neither reserved nor seeded for it.
 
         Raises:
             LossError, MemoryLimitError: see `Trainer.take_steps`.
             ValueError: the module has created parameters that could not be trained or stored.
         """
         self.is_new = False
-        self.stacking.forget_layout()
+        self.member.forget_layout()
         x, y, minibatches = map(self.tensor, (job.x, job.y, job.minibatches))
+        seed = job.seed if is_alone else None
+        draws = self._draws(job.seed, is_alone=is_alone)
 
         def own_step(k: int) -> Tensor | float | None:
             rows = minibatches[k]
@@ -94,7 +114,10 @@ class Instance:
 
         def losses(k: int) -> Iterator[Tensor]:
             rows = minibatches[k]
-            yield self.loss(self.network, x.index_select(0, rows), y.index_select(0, rows))
+            minibatch = x.index_select(0, rows), y.index_select(0, rows)
+            with draws:
+                loss = self.loss(self.network, *minibatch)
+            yield loss
             self.complete()
 
         def update(k: int) -> None:
@@ -103,17 +126,31 @@ class Instance:
         if self.design.method == "loss":
             if self.creates is None:  # An object may arrive with gradients.
                 self.network.zero_grad()
-            known = self.trainer.descend(losses, update, job.size, seed=job.seed, taken=job.taken)
+            known = self.trainer.descend(losses, update, job.size, seed=seed, taken=job.taken)
         else:
-            known = self.trainer.take_steps(own_step, job.size, seed=job.seed, taken=job.taken)
+            known = self.trainer.take_steps(own_step, job.size, seed=seed, taken=job.taken)
         contract.require_same_parameters(self.network, self._parameters, by_identity=self.design.method == "loss")
         return known
 
-    def sample(self, job: Sampling) -> NDArray[Any]:
-        """Returns at least as many samples as the job asks for, `[n, *shape]`."""
-        self.stacking.forget_layout()
-        with self.trainer.running(job.seed), torch.no_grad():
-            return np.concatenate([as_array(self.draw(self.network, self.tensor(y))) for y in job.chunks()])
+    def sample(self, job: Sampling, *, is_alone: bool = True) -> NDArray[Any]:
+        """Returns at least as many samples as the job asks for, `[n, *shape]`. `is_alone` is as for `train`."""
+        self.member.forget_layout()
+        draws = self._draws(job.seed, is_alone=is_alone)
+        with self.trainer.running(job.seed if is_alone else None):
+            return np.concatenate([self._samples(self.network, classes, draws) for classes in job.chunks()])
+
+    def first_values(self, job: Training | Sampling, network: nn.Module, *, is_alone: bool = True) -> Values:
+        """Returns the first samples of a job, or the loss and the gradients of its first step. Nothing is trained."""
+        draws = self._draws(job.seed, is_alone=is_alone)
+        if isinstance(job, Sampling):
+            with self.trainer.running(job.seed):
+                return [self._samples(network, job.chunks()[0], draws)]
+        rows = job.minibatches[0]
+        minibatch = self.tensor(job.x[rows]), self.tensor(job.y[rows])
+        with self.trainer.training(job.seed):
+            with draws:
+                loss = self.loss(network, *minibatch)
+            return with_gradients(loss, network)
 
     def loss(self, network: nn.Module, x: Tensor, y: Tensor) -> Tensor:
         """Returns the mean loss of a minibatch under this module, or under a copy of it."""
@@ -140,20 +177,23 @@ class Instance:
         if self.design.method == "loss":
             self.trainer.adam.parameters = [*self._parameters]
 
-    def layout(self) -> Layout:
-        """Returns the present layout of the module, or raises `UnstackableError` if a stack is unsafe or slower."""
+    def _draws(self, seed: int, *, is_alone: bool) -> AbstractContextManager[Any]:
+        return Draws(seed, is_alone=is_alone) if self.has_own_stream else nullcontext()
+
+    def _samples(self, network: nn.Module, classes: NDArray[Any], draws: AbstractContextManager[Any]) -> NDArray[Any]:
+        y = self.tensor(classes)
+        with torch.no_grad(), draws:
+            drawn = self.draw(network, y)
+        return as_array(drawn)
+
+    def _layout(self) -> Layout:
+        """Returns the present layout of the module, or raises `UnstackableError` if a stack is unsafe."""
         if self.device.type != "cpu":
             raise UnstackableError("they are on a GPU")
         if any(type(part).train is not nn.Module.train for part in self.network.modules()):
             raise UnstackableError("a layer has its own method train")
-        if sum(p.numel() for p in self.network.parameters() if not nn.parameter.is_lazy(p)) > _MOST_STACKED_WEIGHTS:
-            raise UnstackableError(f"they have more than {_MOST_STACKED_WEIGHTS:,} weights")
-        if self.design.batch * math.prod(self.design.shape) > _MOST_STACKED_VALUES:
-            raise UnstackableError(f"a minibatch has more than {_MOST_STACKED_VALUES:,} values")
-        key, tensors = layout_of(self.network)
-        if sum(map(Tensor.numel, tensors)) > 2 * _MOST_STACKED_WEIGHTS:
-            raise UnstackableError("their buffers are too large")
-        return Layout(key + repr(self._mode.fixed_names).encode(), tensors)
+        layout = layout_of(self.network)
+        return layout._replace(key=layout.key + repr(self._mode.fixed_names).encode())
 
     # --- trials -------------------------------------------------------------------------------------------------------
 
@@ -211,8 +251,9 @@ class Instance:
         parameters = dict(self.network.named_parameters())
         gradients = {name: p.grad for name, p in parameters.items() if p.grad is not None and not p.grad.is_sparse}
         has_adam = self.design.method == "loss" and self.creates is not None
+        is_as_built = self._first_layout is not None and self.member.is_known_to_have(self._first_layout)
         state = {
-            "changes": self._untrained.saved_changes(),
+            "changes": self._untrained.saved_tensors() if is_as_built else self._untrained.saved_changes(),
             "adam": self.trainer.adam.packed() if has_adam else None,
             "extra": self._extra_state(),
             "creates": self.creates,
@@ -248,7 +289,7 @@ class Instance:
         gradients = decoded(state.get("gradients", {}), self.device)
         for name, parameter in self.network.named_parameters():
             parameter.grad = torch.empty_like(parameter).copy_(gradients[name]) if name in gradients else None
-        self.stacking.forget_layout()
+        self.member.forget_layout()
 
     def _extra_state(self) -> State:
         """Returns the entries of the module's `state_dict` that a snapshot does not see, as plain values."""
@@ -256,3 +297,14 @@ class Instance:
         seen = {id(one) for part in parts for one in (*part._parameters.values(), *part._buffers.values())}
         entries = self.network.state_dict(keep_vars=True)
         return {name: encoded(value) for name, value in entries.items() if id(value) not in seen}
+
+
+def _size_obstacle(design: Design, layout: Layout) -> str | None:
+    """Returns why a stack of such modules would be slower than separate calls, or None."""
+    if sum(map(Tensor.numel, layout.trained)) > _MOST_STACKED_WEIGHTS:
+        return f"they have more than {_MOST_STACKED_WEIGHTS:,} weights"
+    if design.batch * math.prod(design.shape) > _MOST_STACKED_VALUES:
+        return f"a minibatch has more than {_MOST_STACKED_VALUES:,} values"
+    if sum(map(Tensor.numel, layout.tensors)) > 2 * _MOST_STACKED_WEIGHTS:
+        return "their frozen weights and buffers are too large"
+    return None

@@ -1,7 +1,6 @@
 """The adapter that lets a plain torch module play."""
 
-from collections.abc import Callable, Hashable, Mapping, Sequence
-from functools import partial
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 from typing import Any, final
 
 import numpy as np
@@ -17,24 +16,26 @@ from ...describing.description import Description
 from ...protocol import Source, State, contributing, require_at_least
 from ...seeding import draw_seed, seeded_for
 from ...wrapping.flat_rows import completed
-from ..stacks.status import TURNED_OFF, Task
+from ..population.member import Task
 from ..tensors import as_array
 from ..trainer.errors import LossError
-from . import contract
+from . import contract, side_by_side
 from .design import Design
 from .exchanged import exchanged_tensors
-from .jobs import Jobs, Sampling, Training
+from .jobs import Jobs, Order, Sampling, Training, decoded, trainings
 from .loss_history import LossHistory
 from .placing import Placed
 from .rows import RowArray, TokenArray
 from .schedule import Schedule
-from .stacked import possible_stacks, run_stacked
+from .stacked import run_in_stacks
 from .trial import try_module
 
 _WITHOUT_SCORES = (
     "a module is scored through a predictor, which needs a label that its methods take as a parameter y, and an "
     "exchange of rows instead of parameters"
 )
+
+_SIDE_BY_SIDE = "large modules"
 
 _SHARES = "<class shares>"
 """The name under which the class shares are averaged with the parameters."""
@@ -178,8 +179,10 @@ class ModuleModel:
             is_conditional=is_conditional,
             batch=batch,
             threads=threads,
-            obstacle=_obstacle(method, stacked=stacked, anew=anew),
+            stacked=stacked,
+            obstacle=_obstacle(method, anew=anew),
         )
+        self._stacked_kind = batch, rows.shape, is_conditional, threads
         self._placed = Placed(design, seed, self._requested_device)
         self._exchanged_names: set[str] | None = None
         if tries:
@@ -188,7 +191,9 @@ class ModuleModel:
     @property
     def network(self) -> nn.Module:
         """The module."""
-        self._placed.instance.stacking.forget_layout()  # The caller may change it.
+        member = self._placed.instance.member
+        member.forget_layout()  # The caller may change it.
+        member.is_exposed = True
         return self._placed.instance.network
 
     @property
@@ -204,11 +209,12 @@ class ModuleModel:
             MemoryLimitError: memory ran out.
             ValueError: the module has created parameters or other objects that could not be trained or stored.
         """
-        self._finish_training(self._training_of(sources, rng))
+        if (order := self._order(sources, rng)) is not None:
+            self._train(*trainings([order]))
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """Samples n new rows."""
-        return self._finish_sampling(self._jobs.sampling(n, rng))
+        return self._sample(self._jobs.sampling(n, rng))
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Returns complete rows, whose missing variables are those of a near one among 1,000 generated rows."""
@@ -234,68 +240,53 @@ class ModuleModel:
         self._history.load(state["losses"])
 
     def _generate_classes(self, batch: Batch, rng: np.random.Generator) -> Batch:
-        return self._finish_sampling(self._jobs.sampling(batch, rng))
+        return self._sample(self._jobs.sampling(batch, rng))
 
-    def _training_of(self, sources: Sequence[Source], rng: np.random.Generator) -> Training | None:
-        """Returns the job of a move, or None if there are no rows."""
+    def _order(self, sources: Sequence[Source], rng: np.random.Generator) -> Order | None:
+        """Returns the order of a move, or None if there are no rows."""
         sources = contributing(sources)
         if not sources:
             return None
         if self._anew:
             self._placed.restart(draw_seed(rng))
         taken = self._history.steps
-        return self._jobs.training(sources, rng, taken, is_first=self._anew or not taken)
+        return self._jobs.order(sources, rng, taken, is_first=self._anew or not taken)
 
-    def _finish_training(self, job: Training | None, losses: Mapping[int, float] | None = None) -> None:
-        """Trains the module alone, unless a stack has given its `losses`, and records these."""
-        if job is None:
-            return
-        if losses is None:
-            losses = self._placed.call(lambda instance: instance.train(job))
-            if not job.taken:  # What cannot be stored must not surface only at the end of a run.
-                self._placed.instance.state()
-        self._placed.instance.stacking.has_played = True
+    def _train(self, job: Training) -> None:
+        self._record(job, self._placed.call(lambda instance: instance.train(job)))
+        if not job.taken:  # What cannot be stored must not surface only at the end of a run.
+            self._placed.instance.state()
+
+    def _record(self, job: Training, losses: Mapping[int, float]) -> None:
+        self._placed.instance.member.has_played = True
         self._history.add(losses, job.size)
 
-    def _finish_sampling(self, job: Sampling, drawn: NDArray[Any] | None = None) -> Batch:
-        """Samples the module alone, unless a stack has `drawn` its samples, and returns their rows."""
+    def _sample(self, job: Sampling, *, is_alone: bool = True) -> Batch:
         if not job.size:
             return self.space.empty()
-        if drawn is None:
-            drawn = self._placed.call(lambda instance: instance.sample(job))
+        drawn = self._placed.call(lambda instance: instance.sample(job, is_alone=is_alone))
         if not np.isfinite(drawn).all():
             raise LossError(f"the samples are not finite after step {self._history.steps}; reduce the learning rate")
-        return self._jobs.decoded(drawn, job)
+        return decoded([self._jobs], [job], drawn[None])[0]
 
-    # --- stacks -------------------------------------------------------------------------------------------------------
+    # --- calls of many models -----------------------------------------------------------------------------------------
 
     @property
     def kind(self) -> Hashable:
         """The key by which calls are batched, or None if the module plays alone; see `at_once`."""
         instance = self._placed.instance
-        if instance.stacking.obstacle is not None:
-            return None
-        design = instance.design
-        return design.batch, design.shape, design.is_conditional, design.threads
+        if instance.member.obstacle is None:
+            return self._stacked_kind
+        return _SIDE_BY_SIDE if side_by_side.is_possible(instance) else None
 
     def at_once(
         self, method: str, models: Sequence[ModuleModel], requests: Sequence[tuple[Any, ...]]
-    ) -> list[tuple[Any] | None]:
-        """Trains or samples 16 or more models as one stacked network; see `Batchable.at_once`."""
+    ) -> Iterable[tuple[Any] | None]:
+        """Trains or samples small modules in stacks, and large ones side by side; see `Batchable.at_once`."""
         task: Task = "training" if method == "learn" else "sampling"
-        instances = [model._placed.instance for model in models]
-        answers: list[tuple[Any] | None] = [None] * len(models)
+        run = side_by_side.run_in_threads if self.kind == _SIDE_BY_SIDE else run_in_stacks
         with seeded_for(self):
-            for chosen in possible_stacks(task, instances):
-                jobs = [_outcome(partial(models[k]._job_of, task, *requests[k])) for k in chosen]
-                results = run_stacked(task, [instances[k] for k in chosen], jobs)
-                for k, job, result in zip(chosen, jobs, results, strict=True):
-                    finish = models[k]._finish_training if task == "training" else models[k]._finish_sampling
-                    answers[k] = (job if isinstance(job, Exception) else _outcome(partial(finish, job, result)),)
-        return answers
-
-    def _job_of(self, task: Task, what: Any, rng: np.random.Generator) -> Training | Sampling | None:
-        return self._training_of(what, rng) if task == "training" else self._jobs.sampling(what, rng)
+            return run(task, models, requests)
 
     # --- the exchange of parameters -----------------------------------------------------------------------------------
 
@@ -350,23 +341,13 @@ class ModuleModel:
         return self._history.points()
 
     def _computation(self) -> Computation | None:
-        found = self._placed.instance.stacking.computation(self.device)
+        found = self._placed.instance.member.computation()
         notes = self._placed.why_on_cpu, self._jobs.rows.note
         return found and found._replace(notes=tuple(filter(None, notes)))
 
 
-def _obstacle(method: str, *, stacked: bool, anew: bool) -> str | None:
-    """Returns why a module with these options is never stacked, or None."""
-    if not stacked:
-        return TURNED_OFF
+def _obstacle(method: str, *, anew: bool) -> str | None:
+    """Returns why a module that is trained in this way is never stacked, or None."""
     if method != "loss":
         return f"they have a {method}"
     return "they start anew in each move" if anew else None
-
-
-def _outcome(function: Callable[[], Any]) -> Any:
-    """Returns the result of a call, or the exception that it raises."""
-    try:
-        return function()
-    except Exception as error:
-        return error

@@ -96,7 +96,7 @@ class Placed:
                 if not self._passes_over(error):
                     raise
             self.restart(instance.seed, untrained or instance.state())
-            self.instance.stacking.has_played = instance.stacking.has_played
+            self.instance.member.has_played = instance.member.has_played
 
     def tried(self, trial: Callable[[Callable[[], Instance]], None]) -> None:
         """Runs a trial on scratch modules, which it creates with its argument, until a placement passes it."""

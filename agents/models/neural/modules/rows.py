@@ -1,6 +1,8 @@
 """Converts rows to the one array on which a plain torch module trains, and its samples back to rows."""
 
-from collections.abc import Callable, Mapping, Sequence
+import sys
+from collections.abc import Callable, Hashable, Mapping, Sequence
+from dataclasses import fields
 from itertools import accumulate, pairwise
 from typing import Any, final
 
@@ -55,6 +57,7 @@ class RowArray:
         shape: the shape of one encoded row.
         is_array: whether the rows are a single array.
         ranges: the range of each array of numbers or bits.
+        form: a key that is equal for encodings that differ only in their shifts and scales, which can work as a group.
 
     Raises:
         UnsuitableDataError: the space has only the label.
@@ -77,6 +80,8 @@ class RowArray:
         self._span = [0.0, 0.0]  # The least and the largest encoded value of the rows that set the scale.
         ends = accumulate(map(one_hot_width, self._variables), initial=0)
         self._columns = [slice(*pair) for pair in pairwise(ends)]
+        self._variables_key = _key_of(space, label)
+        self.form = self._present_form()
 
     @property
     def note(self) -> str | None:
@@ -96,7 +101,7 @@ class RowArray:
         }
         values = self._matrix(rows)
         self._set_scale(lambda: standardising(values, weights))
-        scaled = self._scaled(values)
+        scaled = _scaled(values, self._shift, self._scale)
         self._span = [float(scaled.min()), float(scaled.max())]
         if self._is_image:
             self._span = [min(self._span[0], 0.0), max(self._span[1], 1.0)]
@@ -118,34 +123,48 @@ class RowArray:
 
     def encode(self, rows: Batch) -> NDArray[np.float32]:
         """Returns the rows on the present scale."""
-        return self._shaped(self._scaled(self._matrix(rows)))
+        return self._shaped(_scaled(self._matrix(rows), self._shift, self._scale))
 
-    def encode_if_near(self, rows: Batch) -> NDArray[np.float32] | None:
-        """Returns the rows on the present scale, or None if they lie far outside those that have set it."""
-        scaled = self._scaled(self._matrix(rows))
-        low, high = self._span
+    def encode_if_near(self, rows: Batch, group: Sequence[RowArray]) -> list[NDArray[np.float32] | None]:
+        """Returns each player's rows on its present scale, or None if they lie far outside those that have set it.
+
+        Arguments:
+            rows: equally many rows of each player.
+            group: the encodings of the players. They have the `form` of this one.
+        """
+        values = self._matrix(rows).reshape(len(group), len(rows) // len(group), -1)
+        scaled = _scaled(values, *_maps_of(group))
+        low, high = np.array([one._span for one in group]).T
         # Values beyond the range of an image would be clipped.
         margin = 0.0 if self._is_image else _MARGIN * (high - low)
-        is_near = low - margin <= scaled.min() and scaled.max() <= high + margin
-        return self._shaped(scaled) if is_near or self._is_fixed else None
+        is_near = (low - margin <= scaled.min(axis=(1, 2))) & (scaled.max(axis=(1, 2)) <= high + margin)
+        encoded = self._shaped(scaled).reshape(len(group), -1, *self.shape)
+        return [x if near or self._is_fixed else None for x, near in zip(encoded, is_near.tolist(), strict=True)]
 
-    def decode(self, samples: NDArray[Any], labels: dict[str, Any]) -> Batch:
-        """Returns valid rows, given samples `[n, *shape]` and, by its name, their label if the space has one.
+    def decode(self, samples: NDArray[Any], labels: dict[str, Any], group: Sequence[RowArray]) -> Batch:
+        """Returns the valid rows of all players in one batch.
 
         A category is the largest of its columns. Bits are rounded, because drawing them would add noise that each
         later move learns again.
+
+        Arguments:
+            samples: the samples, `[players, n, *shape]`.
+            labels: their label by its name, `[players · n]`, if the space has one.
+            group: the encodings of the players. They have the `form` of this one.
         """
-        if self._is_image and np.count_nonzero(np.abs(samples - 0.5) > 1) > _MOST_CLIPPED * samples.size:
+        if self._is_image and _seem_to_have_another_scale(samples):
             warn_caller(
                 "many samples of a module are far outside the range 0 to 1 of its training images, and are clipped; "
                 "end `sample` with a sigmoid, or with (x + 1) / 2 after tanh, or train for more steps",
                 UserWarning,
             )
         if self._channels_last:
-            samples = np.moveaxis(samples, 1, -1)
-        values = self._clipped(samples.reshape(len(samples), -1)).astype(np.float64)
-        values *= self._scale
-        values += self._shift
+            samples = np.moveaxis(samples, 2, -1)
+        shift, scale = _maps_of(group)
+        values = self._clipped(samples.reshape(*samples.shape[:2], -1)).astype(np.float64)
+        values *= scale
+        values += shift
+        values = values.reshape(-1, values.shape[2])
         if self._bulk is not None:
             values = self._bulk.restored(values)
         arrays = dict(labels)
@@ -169,6 +188,7 @@ class RowArray:
         self._shift, self._scale = np.array(state["shift"]), np.array(state["scale"])
         self._span = list(state["span"])
         self._bulk = Bulk(*state["bulk"]) if "bulk" in state else None
+        self.form = self._present_form()
 
     @property
     def _is_image(self) -> bool:
@@ -183,6 +203,13 @@ class RowArray:
             numbers = number_columns(self._variables)
             mean, deviation = moments()
             self._shift, self._scale = np.where(numbers, mean, 0.0), np.where(numbers, deviation, 1.0)
+        self.form = self._present_form()
+
+    def _present_form(self) -> Hashable:
+        has_own_ranges = not self.is_array and any(one.low is not None for one in self.ranges.values())
+        if has_own_ranges or self._bulk is not None:
+            return id(self)
+        return self._variables_key, self._is_image, self._is_fixed, np.shape(self._shift), np.shape(self._scale)
 
     def _array(self, rows: Batch, name: str) -> NDArray[Any]:
         return rows[name] if self._bulk is None else self._bulk.compressed(rows[name])
@@ -191,10 +218,6 @@ class RowArray:
         if self.is_array:
             return self._array(rows, self._variables[0].name).reshape(len(rows), -1)
         return np.hstack([one_hot_columns(v, rows) for v in self._variables])
-
-    def _scaled(self, values: NDArray[Any]) -> NDArray[np.float32]:
-        divisor = np.where(self._scale, self._scale, 1.0)  # A constant channel has the scale 0.
-        return np.asarray((values - self._shift) / divisor, np.float32)
 
     def _shaped(self, scaled: NDArray[np.float32]) -> NDArray[np.float32]:
         encoded = in_network_shape(self._variables, self._clipped(scaled))
@@ -211,6 +234,34 @@ class RowArray:
         return values.clip(0, 1) if self._is_image else values
 
 
+def _key_of(space: Space, label: str | None) -> str:
+    """Returns a text that describes the variables completely. It is hashed and compared much faster than a space."""
+    compared = [[getattr(v, field.name) for field in fields(v) if field.compare] for v in space]
+    return sys.intern(repr((compared, label)))
+
+
+def _maps_of(group: Sequence[RowArray]) -> tuple[Array, Array]:
+    """Returns the shifts and the scales of players, each `[players, 1, 1 or size]`."""
+    shifts = np.array([one._shift for one in group], np.float64)
+    scales = np.array([one._scale for one in group], np.float64)
+    return shifts.reshape(len(group), 1, -1), scales.reshape(len(group), 1, -1)
+
+
+def _scaled(values: NDArray[Any], shift: Any, scale: Any) -> NDArray[np.float32]:
+    if np.any(shift) or np.any(scale != 1):  # Pixels usually have their scale already.
+        values = values - shift
+        values /= np.where(scale, scale, 1.0)  # A constant channel has the scale 0.
+    return values.astype(np.float32)
+
+
+def _seem_to_have_another_scale(images: NDArray[Any]) -> bool:
+    """Returns whether many pixels of any player, `[players, …]`, are far outside the range 0 to 1."""
+    if images.min() >= -0.5 and images.max() <= 1.5:
+        return False
+    is_far = np.abs(images - 0.5) > 1
+    return bool(is_far.reshape(len(images), -1).mean(axis=1).max() > _MOST_CLIPPED)
+
+
 @final
 class TokenArray:
     """Stands in for `RowArray` if a module asks for tokens. They are the values of the rows, and have no scale.
@@ -220,6 +271,7 @@ class TokenArray:
     Attributes:
         shape: the shape of one row, `(length,)`.
         vocab_size: the number of different tokens.
+        form: as for `RowArray`.
 
     Raises:
         ContractError: the variables beside the label are not one sequence of categories.
@@ -238,18 +290,24 @@ class TokenArray:
         (self._variable,) = variables
         self.shape = self._variable.shape
         self.vocab_size = self._variable.categories or 0
+        self.form: Hashable = _key_of(space, label)
 
     def encode(self, rows: Batch, *for_scale: object) -> NDArray[Any]:
         """Returns the tokens, `[n, length]`."""
         return rows[self._variable.name]
 
-    fit = encode_if_near = encode
+    fit = encode
+
+    def encode_if_near(self, rows: Batch, group: Sequence[TokenArray]) -> list[NDArray[Any]]:
+        """Returns the tokens of each player, of whom `rows` has equally many."""
+        return list(self.encode(rows).reshape(len(group), -1, *self.shape))
 
     def fix(self, extents: Mapping[str, Extent]) -> None:
         """Does nothing, because there is no scale."""
 
-    def decode(self, samples: NDArray[Any], labels: dict[str, Any]) -> Batch:
-        """Returns the rows of generated tokens. The batch rejects values that are no tokens."""
+    def decode(self, samples: NDArray[Any], labels: dict[str, Any], group: Sequence[TokenArray]) -> Batch:
+        """Returns the rows of generated tokens, `[players, n, length]`. The batch rejects values that are no tokens."""
+        samples = samples.reshape(-1, *self.shape)
         if is_text(self._variable):
             samples = samples * (samples != 0).cumprod(axis=1)
         return self._space.batch({**labels, self._variable.name: samples})

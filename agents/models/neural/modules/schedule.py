@@ -57,6 +57,10 @@ class Schedule:
         interval = max(_EPOCHS * rows // self.batch, _FEWEST_STEPS)
         return before // interval < after // interval
 
+    def rates(self, steps: int, taken: int) -> list[float]:
+        """Returns the `rate` of each step of a move."""
+        return [self.rate(k, steps, taken) for k in range(steps)]
+
     def rate(self, k: int, steps: int, taken: int) -> float:
         """Returns the learning rate of step k in a move of `steps` steps, which follows `taken` earlier steps."""
         position, cycle = k, steps

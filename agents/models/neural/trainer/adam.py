@@ -1,5 +1,6 @@
 """The optimiser Adam, and the forms in which its state is stored."""
 
+from abc import abstractmethod
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, final
 
@@ -20,6 +21,14 @@ type Moments = Mapping[str, NDArray[Any]]
 """The step count and the two moments of one parameter."""
 
 
+class HeldStates(Mapping[Tensor, dict[str, Tensor]]):
+    """The `Adam.state` of parameters whose moments another object holds."""
+
+    @abstractmethod
+    def moments(self) -> dict[Tensor, Moments]:
+        """Returns a copy of the state of each parameter, without creating its tensors."""
+
+
 @final
 class Adam:
     """Takes the steps of `torch.optim.AdamW`, which are those of Adam if there is no weight decay.
@@ -29,7 +38,7 @@ class Adam:
 
     Attributes:
         parameters, betas: the arguments. They may be changed between steps.
-        state: the step count and the moments of each parameter that has been updated.
+        state: the step count and the moments of each parameter that has been updated. A population may hold them.
 
     Sources: Kingma & Ba, *Adam: A Method for Stochastic Optimization*, 2015; Loshchilov & Hutter, *Decoupled Weight
     Decay Regularization*, 2019.
@@ -40,7 +49,7 @@ class Adam:
     ) -> None:
         self.parameters = list(parameters)
         self.betas = betas
-        self.state: dict[Tensor, dict[str, Tensor]] = {}
+        self.state: Mapping[Tensor, dict[str, Tensor]] = {}
         self._weight_decay = weight_decay
 
     @torch.no_grad()
@@ -74,11 +83,15 @@ class Adam:
         """Returns the state of a parameter, which begins as zeros."""
         if p not in self.state:
             step = torch.zeros((), dtype=torch.float32, device=p.device)
-            self.state[p] = {"step": step, "exp_avg": p.new_zeros(p.shape), "exp_avg_sq": p.new_zeros(p.shape)}
+            states = self.state if isinstance(self.state, dict) else dict(self.state)
+            states[p] = {"step": step, "exp_avg": p.new_zeros(p.shape), "exp_avg_sq": p.new_zeros(p.shape)}
+            self.state = states
         return self.state[p]
 
     def moments(self) -> list[Moments | None]:
         """Returns the state of each parameter as arrays, or None for a parameter that has none."""
+        if isinstance(self.state, HeldStates):
+            return list(map(self.state.moments().get, self.parameters))
         states = map(self.state.get, self.parameters)
         return [{key: as_array(one) for key, one in state.items()} if state else None for state in states]
 
@@ -94,9 +107,10 @@ class Adam:
 
         For a small network, it is written several times as fast as the `moments`.
         """
-        used = [k for k, p in enumerate(self.parameters) if p in self.state]
-        values: list[Any] = [as_array(one) for one in self._tensors(used)]
-        return {"used": used, "values": np.concatenate(values or [[]], axis=None)}
+        moments = {k: own for k, own in enumerate(self.moments()) if own is not None}
+        arrays = [own[key] for own in moments.values() for key in _KEYS]
+        values: list[Any] = [one.ravel().view(one.real.dtype) if one.dtype.kind == "c" else one for one in arrays]
+        return {"used": list(moments), "values": np.concatenate(values or [[]], axis=None)}
 
     def load_packed(self, saved: State) -> None:
         """Restores a result of `packed` in a new optimiser."""

@@ -1,6 +1,7 @@
 """The errors of training."""
 
 import textwrap
+from collections.abc import Callable
 
 import torch
 
@@ -38,3 +39,11 @@ def is_out_of_memory(error: Exception) -> bool:
 def first_sentence(error: Exception) -> str:
     """Returns the type of an error and the beginning of its message, on one line."""
     return textwrap.shorten(error_text(error).partition(". ")[0], _LONGEST_SENTENCE, placeholder=" …")
+
+
+def outcome[Result](function: Callable[[], Result]) -> Result | Exception:
+    """Returns the result of a call, or the exception that it raises."""
+    try:
+        return function()
+    except Exception as error:
+        return error

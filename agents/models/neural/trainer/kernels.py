@@ -1,11 +1,31 @@
 """The settings of torch that make a network's results repeatable."""
 
+import os
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
+from functools import cache
 
 import torch
 import torch.utils.deterministic
 from torch.nn.attention import SDPBackend, sdpa_kernel
+
+from .....topology._support.machine_limits import usable_cpus
+
+_MOST_PARALLEL = 8
+"""The number of threads beyond which calls of networks mostly wait for Python's interpreter lock."""
+
+_usable_cpus = cache(usable_cpus)
+
+
+def parallel_calls(device: torch.device) -> int:
+    """Returns the number of threads in which this process may call networks at once.
+
+    Users limit it with `OMP_NUM_THREADS`, and actors and parallel trials set that variable to their share of the cores.
+    """
+    if device.type != "cpu":
+        return 1
+    limit = os.environ.get("OMP_NUM_THREADS", "")
+    return max(1, min(int(limit) if limit.isdecimal() else _MOST_PARALLEL, _usable_cpus(), _MOST_PARALLEL))
 
 
 def use_threads(count: int) -> None:

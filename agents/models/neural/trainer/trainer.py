@@ -40,6 +40,7 @@ class Trainer:
 
     Attributes:
         adam: the optimiser whose state is kept between calls. It has no parameters until the owner replaces it.
+        is_interrupted: whether another thread has asked for the steps to end with `KeyboardInterrupt`.
 
     >>> from nashgossip.agents.models.neural.trainer.modes import ModeSwitch
     >>> network = nn.ParameterDict({"mean": torch.zeros(())})
@@ -56,7 +57,13 @@ class Trainer:
         self.placement = placement
         self.mode = mode
         self.adam = Adam(())
+        self.is_interrupted = False
         self._threads = threads
+
+    def use_threads(self) -> None:
+        """Sets the number of threads per CPU operation."""
+        if self._threads is not None:
+            use_threads(self._threads)
 
     @contextmanager
     def running(self, seed: int | None = None, *, trains: bool = False) -> Iterator[None]:
@@ -65,8 +72,7 @@ class Trainer:
         The user's generators and flags are restored afterwards. They belong to the process, so threads take turns in
         such blocks. Only a network on the CPU that needs no `seed` runs in parallel with others.
         """
-        if self._threads is not None:
-            use_threads(self._threads)
+        self.use_threads()
         device, is_default = self.placement
         with ExitStack() as at_end:
             if seed is not None or device.type != "cpu":
@@ -134,6 +140,8 @@ class Trainer:
         try:
             with self.training(seed):
                 for k in range(steps):
+                    if self.is_interrupted:
+                        raise KeyboardInterrupt
                     took_step(k, steps)
                     note_activity()  # A move may be long, so only a step may count as a stall.
                     torch.clear_autocast_cache()  # An enclosing block of autocast would keep the old weights.

@@ -1,6 +1,7 @@
 """A module learns the same on a second kind of device, or says why it stays on the CPU."""
 
 import warnings
+from contextlib import nullcontext
 
 import numpy as np
 import pytest
@@ -8,6 +9,7 @@ import torch
 
 from nashgossip.agents import Source
 from nashgossip.agents.models.neural import ModuleModel
+from nashgossip.agents.models.neural.modules import instance
 from nashgossip.games import Space, Variable
 from nashgossip.games.model_hooks import users_model
 from nashgossip.games.model_traits import building_on_cpu
@@ -30,7 +32,8 @@ def move(model, number):
 
 
 @pytest.mark.parametrize("name", [name for name in WAYS if name != "Recurrent"])  # It would call cuDNN.
-def test_no_device_is_mixed_and_no_parameter_is_lost(name, tmp_path):
+def test_no_device_is_mixed_and_no_parameter_is_lost(name, tmp_path, monkeypatch):
+    monkeypatch.setattr(instance, "Draws", lambda *_, **__: nullcontext())  # Only the CPU has these numbers.
     module, _, fits_gpu = WAYS[name]
     on_cpu = player(module, "cpu")
     expected = [move(on_cpu, number) for number in range(3)]

@@ -133,7 +133,7 @@ class HiddenReference(Plain):
 def test_each_player_in_turn_is_compared_with_the_stack():
     models, alone = group(HiddenReference), group(HiddenReference)
     assert_same_messages(models, alone)
-    assert [one._placed.instance.stacking.checks["training"] for one in models[:3]] == [1, 1, 0]
+    assert [one._placed.instance.member.checks["training"] for one in models[:3]] == [1, 1, 0]
     assert reasons(models) == {None}
     GAINS.update(dict.fromkeys((one.network for one in (*models, *alone)), 2.0))
     assert_same_messages(models, alone, range(2, 4))

@@ -141,6 +141,31 @@ class Dropping(Plain):
 
 
 @way(stacks=True)
+class ChoosesAComponent(Plain):
+    def sample(self, n):
+        components = torch.distributions.Categorical(logits=self.encoder.bias).sample((n,))
+        return super().sample(n) + self.encoder.weight[components]
+
+
+@way(stacks=True)
+class HasTransposedWeights(Plain):
+    def __init__(self):
+        super().__init__()
+        self.mixing = nn.Parameter(torch.randn(3, 3).T)
+        self.gain = nn.Parameter(torch.ones(()))
+
+    def decode(self, z):
+        return self.decoder(self.gain * z @ self.mixing.T.view(9).view(3, 3))
+
+
+@way(stacks=True)
+class SamplesFromAFixedSeed(Plain):
+    def sample(self, n):
+        torch.manual_seed(0)
+        return super().sample(n)
+
+
+@way(stacks=True)
 class InDoublePrecision(Plain):
     def __init__(self):
         super().__init__()
@@ -426,6 +451,14 @@ class CreatesAParameterInItsFirstStep(Plain):
 
     def sample(self, n):
         return super().sample(n) + self.centre
+
+
+@way(stacks=False)
+class RepeatsItsNoise(Plain):
+    def loss(self, x):
+        with torch.random.fork_rng(devices=[x.device] if x.is_cuda and torch.cuda.is_available() else []):
+            first = super().loss(x)
+        return first + super().loss(-x)
 
 
 @way(stacks=False)

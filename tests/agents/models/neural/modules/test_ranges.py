@@ -78,7 +78,7 @@ def test_channels_in_other_units_each_fill_the_range(name, channels_first):
     signal = SIGNALS[name].swapaxes(1, 2) if channels_first else SIGNALS[name]
     encoder, values, encoded = fitted([signal])
     assert np.ptp(encoded, axis=(0, 1, 3 if channels_first else 2)) == pytest.approx(1)
-    assert np.allclose(encoder.decode(encoded, {})["x"], values, atol=1e-3)
+    assert np.allclose(encoder.decode(encoded[None], {}, [encoder])["x"], values, atol=1e-3)
 
 
 @pytest.mark.parametrize("shape", [(6, 6, 3), (3, 4, 6, 6)])
@@ -86,7 +86,7 @@ def test_images_and_volumes_may_have_channels_in_other_units(shape):
     units = np.array([1, 1e4, 0]) if shape[-1] == 3 else np.array([1, 1e4, 0])[:, None, None, None]
     encoder, values, encoded = fitted([uniform(*shape) * units])
     assert np.ptp(encoded.reshape(N, 3, -1), axis=(0, 2)) == pytest.approx([1, 1, 0])
-    assert np.allclose(encoder.decode(encoded, {})["x"], values, atol=1e-3)
+    assert np.allclose(encoder.decode(encoded[None], {}, [encoder])["x"], values, atol=1e-3)
 
 
 def test_channels_in_other_units_may_share_a_dark_frame():
@@ -99,7 +99,7 @@ def test_channels_in_other_units_may_share_a_dark_frame():
 def test_a_neighbour_beyond_0_and_1_widens_the_range(shape, mean, deviation):
     encoder, values, encoded = fitted([uniform(*shape)], [uniform(*shape), mean + deviation * normal(*shape)])
     assert (encoded.min(), encoded.max()) == (0, 1)
-    assert np.allclose(encoder.decode(encoded, {})["x"], values, atol=1e-5)
+    assert np.allclose(encoder.decode(encoded[None], {}, [encoder])["x"], values, atol=1e-5)
 
 
 @pytest.mark.parametrize(("pixels", "white"), [(DIGITS, 16), (DIGITS / 16, 1), (DIGITS.reshape(N, 64) / 16, 1)])
@@ -109,7 +109,7 @@ def test_pixels_beside_an_amount_stay_in_their_range(pixels, white):
     rows = space.batch({"x": pixels, "amount": uniform()})
     encoder.fit(rows, np.ones(N), [Source(rows, 1.0, own=True)])
     restored.load(encoder.state())
-    rows = restored.decode(3 * normal(65), {})
+    rows = restored.decode((3 * normal(65))[None], {}, [restored])
     assert (rows["x"].min(), rows["x"].max()) == (0, white)
     assert rows["amount"].max() > 1
 
@@ -125,7 +125,7 @@ def test_flow_matching_gets_isolated_saturated_pixels_filled_in_and_keeps_a_brig
     assert np.ptp(encoded[1:]) > 1 / 3
     restored = RowArray(Space((Variable("x", "real", (8, 8)),)), None)
     restored.load(encoder.state())
-    decoded = restored.decode(encoded, {})["x"]
+    decoded = restored.decode(encoded[None], {}, [restored])["x"]
     np.testing.assert_allclose(decoded[~is_saturated], rows[~is_saturated], rtol=1e-4, atol=0.01 * unit)
     assert np.abs(decoded[is_saturated]).max() <= unit * scans[1:].max()
 
@@ -160,11 +160,11 @@ def test_later_private_images_are_not_clipped_either():
 def test_a_short_move_clips_no_image_that_leaves_the_range():
     encoder, values, _ = fitted([200 * uniform(8, 8)])
     space = Space((Variable("x", "real", (8, 8)),))
-    assert encoder.encode_if_near(space.batch({"x": values})) is not None
-    assert encoder.encode_if_near(space.batch({"x": 1.1 * values})) is None
+    assert encoder.encode_if_near(space.batch({"x": values}), [encoder])[0] is not None
+    assert encoder.encode_if_near(space.batch({"x": 1.1 * values}), [encoder])[0] is None
 
 
 def test_flow_matching_keeps_a_bright_pixel_that_recurs_and_names_the_treatment():
     encoder, values, encoded = fitted([with_bright_pixels((2, 2))], tames_outliers=True)
-    np.testing.assert_allclose(encoder.decode(encoded, {})["x"], values, atol=0.01)
+    np.testing.assert_allclose(encoder.decode(encoded[None], {}, [encoder])["x"], values, atol=0.01)
     assert "outliers" in encoder.note

@@ -5,7 +5,9 @@ import pytest
 
 from nashgossip.agents import Source
 from nashgossip.agents.models.neural import ModuleModel
+from nashgossip.agents.models.neural.modules.jobs import Jobs, decoded, trainings
 from nashgossip.agents.models.neural.modules.rows import RowArray
+from nashgossip.agents.models.neural.modules.schedule import Schedule
 from nashgossip.agents.models.sampling import stratified_picks
 from nashgossip.games import Space, Variable
 
@@ -33,8 +35,9 @@ def test_each_row_is_drawn_as_often_as_its_weight_asks_for():
         np.random.default_rng(0),
         2000,
     )
-    picks = [stratified_picks(sources, 4, rng) for _ in range(draws)]
-    for source, drawn in zip(sources, zip(*picks, strict=True), strict=True):
+    picks = stratified_picks([sources] * draws, rng.random((draws, 4)))
+    for k, source in enumerate(sources):
+        drawn = picks[k :: len(sources)]
         expected = 4 * draws * source.weight / 0.5 / len(source.batch)
         counts = np.bincount(np.concatenate(drawn))
         assert counts == pytest.approx([expected] * len(source.batch), abs=4 * np.sqrt(expected))
@@ -81,3 +84,37 @@ def test_a_model_that_is_stored_between_two_fits_continues_exactly(tmp_path):
     for one in (model, restored):
         one.learn([own, Source(rows(10, 1, largest=6.0), 0.5)], np.random.default_rng(0))
     assert model.generate(9, np.random.default_rng(0)) == restored.generate(9, np.random.default_rng(0))
+
+
+WIDE = Space((CLASS, Variable("n", "count"), Variable("b", "binary", (2,)), Variable("k", "categorical", categories=4)))
+TABLE = Space((CLASS, Variable("n", "count"), Variable("r", "real"), Variable("k", "categorical", categories=4)))
+
+
+def random_rows(space, rng):
+    n = rng.integers(5, 30)
+    values = {"c": rng.integers(3, size=n), "k": rng.integers(4, size=n), "b": rng.integers(2, size=(n, 2))}
+    values |= {"n": rng.poisson(9, n), "r": rng.normal(size=n) ** 3, "x": rng.choice([1, 9]) * rng.random((n, 2, 2))}
+    return space.batch({name: values[name] for name in space.names})
+
+
+@pytest.mark.parametrize("space", [SPACE, WIDE, TABLE], ids=["images", "arrays", "table"])
+@pytest.mark.parametrize("has_gaps", [False, True])
+def test_the_jobs_and_the_rows_of_a_player_do_not_depend_on_the_others(space, has_gaps):
+    together, alone = (
+        [Jobs(space, "c", RowArray(space, "c"), Schedule(6, 2, None, 0.1)) for _ in range(7)] for _ in "ab"
+    )
+
+    def order(jobs, k, move):
+        rng = np.random.default_rng([k, move])
+        sources = [Source(random_rows(space, rng), rng.random() + 1e-3, own=j == 0) for j in range(1 + k % 4)]
+        if has_gaps and k == 3:
+            sources[1] = Source(sources[1].batch.restrict(space._without("c")), 0.3)
+        return jobs.order(sources, rng, 50 * move, is_first=not move)
+
+    for move in range(4):
+        found = trainings([order(jobs, k, move) for k, jobs in enumerate(together)])
+        np.testing.assert_equal(found, [trainings([order(jobs, k, move)])[0] for k, jobs in enumerate(alone)])
+        samplings = [jobs.sampling(5, np.random.default_rng(k)) for k, jobs in enumerate(together)]
+        drawn = np.random.default_rng(move).random((7, 5, *together[0].rows.shape), np.float32)
+        expected = [decoded([alone[k]], [samplings[k]], drawn[k : k + 1])[0] for k in range(7)]
+        assert decoded(together, samplings, drawn) == expected

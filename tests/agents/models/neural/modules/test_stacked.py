@@ -164,8 +164,7 @@ def test_a_stack_differs_only_by_rounding(module):
     stacked, alone = models_of(module), models_of(module)
     assert rows_after(stacked, [True, False, True]) == pytest.approx(rows_after(alone, [False] * 3), abs=1e-4)
     assert all(
-        one._placed.instance.stacking.was_stacked and one._placed.instance.stacking.samples_alone is None
-        for one in stacked
+        one._placed.instance.member.was_stacked and one._placed.instance.member.samples_alone is None for one in stacked
     )
     for one, other in zip(stacked, alone, strict=True):
         assert np.array(one._recorded_loss_curve()) == pytest.approx(np.array(other._recorded_loss_curve()), rel=1e-4)
@@ -225,7 +224,7 @@ def test_balanced_messages_are_sampled_in_a_stack():
         return [Request(k, 0, one, "generate", 10, np.random.default_rng(k)) for k, one in enumerate(models)]
 
     stacked = run_batched({one.player: partial(generate_balanced, one, may_defer=True) for one in requests()})
-    assert models[0]._placed.instance.stacking.checks["sampling"] == 1
+    assert models[0]._placed.instance.member.checks["sampling"] == 1
     for (rows, weights), (alone, own_weights) in zip(stacked.values(), map(generate_balanced, requests()), strict=True):
         assert rows["c"].tolist() == [0, 0, 0, 0, 1, 1, 1, 2, 2, 2]
         assert rows["x"] == pytest.approx(alone["x"], abs=1e-4)

@@ -11,9 +11,8 @@ from torch import nn
 
 from nashgossip.agents import ModelError, Source
 from nashgossip.agents.deferred_calls import call_model, run_batched
-from nashgossip.agents.models.neural import HVAE, LossError, TorchModel
+from nashgossip.agents.models.neural import HVAE, LossError, TorchModel, stacked_models
 from nashgossip.agents.models.neural.hvae_networks import Fast, _Autoregressive
-from nashgossip.agents.models.neural.stacks import stacking
 from nashgossip.agents.models.protocol import Request
 from nashgossip.games import Batch, Space, Variable
 
@@ -24,7 +23,7 @@ PLAYERS = 5
 @pytest.fixture(autouse=True)
 def small_stacks(monkeypatch: pytest.MonkeyPatch) -> None:
     """Few networks are computed at once, too."""
-    monkeypatch.setattr(stacking, "FEWEST", 2)
+    monkeypatch.setattr(stacked_models, "FEWEST", 2)
 
 
 def hvae(seed: int, **changes: Any) -> HVAE:

@@ -39,10 +39,12 @@ class Layout(NamedTuple):
     Arguments:
         key: a hash that is equal for networks that differ in nothing but the values of their tensors.
         tensors: each parameter, buffer and tensor attribute once.
+        trained: those of them that require a gradient.
     """
 
     key: bytes
     tensors: list[Tensor]
+    trained: list[Tensor]
 
 
 def layout_of(network: nn.Module) -> Layout:
@@ -56,8 +58,12 @@ def layout_of(network: nn.Module) -> Layout:
     """
     structure, tensors = structure_of(network)
     _require_plain_tensors(tensors)
-    shapes = [(one.shape, one.dtype, one.device, one.requires_grad) for one in tensors]
-    return Layout(hashlib.blake2b(repr((structure, shapes)).encode(), digest_size=16).digest(), tensors)
+    shapes = [(*one.shape, one.stride(), one.dtype, one.device, one.requires_grad) for one in tensors]
+    key = hashlib.blake2b(repr((structure, shapes)).encode(), digest_size=16).digest()
+    trained = [one for one in tensors if one.requires_grad]
+    if not trained:
+        raise UnstackableError("they have no trainable parameter")
+    return Layout(key, tensors, trained)
 
 
 def structure_of(network: nn.Module) -> tuple[list[object], list[Tensor]]:
@@ -155,6 +161,8 @@ def _require_plain_tensors(tensors: Sequence[Tensor]) -> None:
             raise UnstackableError("a tensor is lazy, sparse or of a special class")
         if one.requires_grad and one.dtype not in (torch.float32, torch.float64):
             raise UnstackableError(f"a parameter has the type {one.dtype}")
+        if one.requires_grad and 0 in one.stride():
+            raise UnstackableError("a parameter repeats its values")
         if one._backward_hooks or one._post_accumulate_grad_hooks:
             raise UnstackableError("a parameter has hooks")
     memory = [one.untyped_storage().data_ptr() for one in tensors if one.numel()]

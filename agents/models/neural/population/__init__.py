@@ -1,0 +1,1 @@
+"""Holds equal networks as one population, and computes many of them in one step."""

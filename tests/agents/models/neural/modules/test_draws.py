@@ -42,7 +42,7 @@ CALLS = {
     "exponential_": lambda: torch.empty(N).exponential_(4),
     "random_": lambda: torch.empty(N).random_(3, 8),
     "dropout": lambda: functional.dropout(torch.ones(N), 0.3),
-    "Laplace": lambda: torch.distributions.Laplace(torch.rand(N), 1.0).sample(),
+    "Normal": lambda: torch.distributions.Normal(1.0, 2.0).rsample((N,)),
     "Categorical": lambda: torch.distributions.Categorical(WEIGHTS).sample((N,)),
 }
 

@@ -1,7 +1,6 @@
 """A module learns the same on a second kind of device, or says why it stays on the CPU."""
 
 import warnings
-from contextlib import nullcontext
 
 import numpy as np
 import pytest
@@ -9,12 +8,12 @@ import torch
 
 from nashgossip.agents import Source
 from nashgossip.agents.models.neural import ModuleModel
-from nashgossip.agents.models.neural.modules import instance
 from nashgossip.games import Space, Variable
 from nashgossip.games.model_hooks import users_model
 from nashgossip.games.model_traits import building_on_cpu
 
 from .....stored_states import through_store
+from .....torch_draws import use_torchs_generator
 from .imitated_gpu import GPU, imitated_gpu
 from .ways import SIZE, WAYS, GlobalTensor, Plain
 
@@ -33,7 +32,7 @@ def move(model, number):
 
 @pytest.mark.parametrize("name", [name for name in WAYS if name != "Recurrent"])  # It would call cuDNN.
 def test_no_device_is_mixed_and_no_parameter_is_lost(name, tmp_path, monkeypatch):
-    monkeypatch.setattr(instance, "Draws", lambda *_, **__: nullcontext())  # Only the CPU has these numbers.
+    use_torchs_generator(monkeypatch)
     module, _, fits_gpu = WAYS[name]
     on_cpu = player(module, "cpu")
     expected = [move(on_cpu, number) for number in range(3)]

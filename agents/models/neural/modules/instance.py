@@ -140,17 +140,18 @@ class Instance:
             return np.concatenate([self._samples(self.network, classes, draws) for classes in job.chunks()])
 
     def first_values(self, job: Training | Sampling, network: nn.Module, *, is_alone: bool = True) -> Values:
-        """Returns the first samples of a job, or the loss and the gradients of its first step. Nothing is trained."""
+        """Returns the first samples of a job, or the loss and the gradients of its first step. Nothing is trained.
+
+        Raises:
+            UnstackableError: `is_alone` is false, and the module has used torch's global generator.
+        """
         draws = self._draws(job.seed, is_alone=is_alone)
-        if isinstance(job, Sampling):
-            with self.trainer.running(job.seed):
-                return [self._samples(network, job.chunks()[0], draws)]
-        rows = job.minibatches[0]
-        minibatch = self.tensor(job.x[rows]), self.tensor(job.y[rows])
-        with self.trainer.training(job.seed):
-            with draws:
-                loss = self.loss(network, *minibatch)
-            return with_gradients(loss, network)
+        with self.trainer.running(job.seed) if isinstance(job, Sampling) else self.trainer.training(job.seed):
+            random_state = torch.get_rng_state()
+            values = self._first_values(job, network, draws)
+            if not is_alone and not torch.equal(random_state, torch.get_rng_state()):
+                raise UnstackableError("they draw with a rare function of torch, or in compiled code")
+        return values
 
     def loss(self, network: nn.Module, x: Tensor, y: Tensor) -> Tensor:
         """Returns the mean loss of a minibatch under this module, or under a copy of it."""
@@ -179,6 +180,15 @@ class Instance:
 
     def _draws(self, seed: int, *, is_alone: bool) -> AbstractContextManager[Any]:
         return Draws(seed, is_alone=is_alone) if self.has_own_stream else nullcontext()
+
+    def _first_values(self, job: Training | Sampling, network: nn.Module, draws: AbstractContextManager[Any]) -> Values:
+        if isinstance(job, Sampling):
+            return [self._samples(network, job.chunks()[0], draws)]
+        rows = job.minibatches[0]
+        minibatch = self.tensor(job.x[rows]), self.tensor(job.y[rows])
+        with draws:
+            loss = self.loss(network, *minibatch)
+        return with_gradients(loss, network)
 
     def _samples(self, network: nn.Module, classes: NDArray[Any], draws: AbstractContextManager[Any]) -> NDArray[Any]:
         y = self.tensor(classes)

@@ -12,7 +12,7 @@ from .....games import Batch
 from .....topology._support.values.mappings import by_key
 from ..population.guards import Work, parts_of, run_stacks
 from ..population.member import Task
-from ..population.stack import Stack
+from ..population.stack import Stack, Values
 from ..tensors import as_array
 from ..trainer.errors import LossError, outcome
 from .draws import Draws
@@ -80,8 +80,12 @@ def _jobs_of(task: Task, models: Sequence[ModuleModel], orders: Sequence[tuple[i
 
 def _work(task: Task, instances: Sequence[Instance], jobs: Sequence[Any]) -> Work:
     stacked = partial(_train if task == "training" else _sample, instances[0], jobs)
+
+    def first_values(k: int, network: nn.Module, *, is_alone: bool = True) -> Values:
+        return instances[k].first_values(jobs[k], network, is_alone=is_alone)
+
     members = [instance.member for instance in instances]
-    return Work(members, stacked, lambda k, network: instances[k].first_values(jobs[k], network))
+    return Work(members, stacked, first_values, partial(first_values, is_alone=False))
 
 
 def _train(first: Instance, jobs: Sequence[Training], stack: Stack) -> list[list[float]]:

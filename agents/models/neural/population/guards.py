@@ -48,11 +48,13 @@ class Work(NamedTuple):
         members: its networks.
         stacked: a function that computes all results in a stack. It raises `LossError` if a loss is not finite.
         alone: a function that returns the first values of the k-th member, given its network or a copy of that.
+        rehearsed: the same with the restrictions of a stack, if it has any that show without `vmap`.
     """
 
     members: Sequence[Member]
     stacked: Callable[[Stack], Any]
     alone: Callable[[int, nn.Module], Values]
+    rehearsed: Callable[[int, nn.Module], Values] | None = None
 
 
 class _DisagreementError(UnstackableError):
@@ -124,8 +126,8 @@ class _Run:
         self._results: Any = None
         try:
             if not any(checks):
-                alone = partial(work.alone, self._witness)
-                rehearse(task, witness, alone, alone)
+                again = work.rehearsed or work.alone
+                rehearse(task, witness, partial(work.alone, self._witness), partial(again, self._witness))
             self._stack = Stack(witness.population(), work.members, trains=task == "training", witness=self._witness)
         except Exception as error:  # The user's code can raise anything.
             self._error = error

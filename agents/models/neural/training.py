@@ -92,7 +92,7 @@ class TorchModel[Net: nn.Module](ABC):
         seed: the seed of the initial weights.
         device: `auto`, `cpu`, `cuda`, …. `auto` selects a CUDA device if there is one.
         threads: the number of threads per CPU operation.
-        stacked: whether eight or more built-in networks may run as one stacked network.
+        stacked: whether eight or more built-in networks may run as one stacked network on the CPU.
         privacy: the differential privacy budget of the private rows; None for no privacy. With a budget, the private
             rows are used only through `PrivateSteps`, provided that `losses` only passes them on to its `RowLosses`.
             The first call of `learn` tests this on invented rows, but cannot detect every other use.

@@ -26,9 +26,9 @@ from ..trainer.modes import ModeSwitch
 from ..trainer.trainer import Trainer
 from . import contract
 from .design import Design
-from .draws import Draws
 from .jobs import Sampling, Training
 from .lightning import LightningSteps
+from .randomness.draws import Draws
 
 FEWEST_STACKED = 16
 """The number of modules from which they are stacked. Smaller games stay the same to the bit on all engines."""
@@ -36,6 +36,9 @@ FEWEST_STACKED = 16
 _MOST_STACKED_WEIGHTS = 50_000
 _MOST_STACKED_VALUES = 2**15
 """The sizes of a module and of its minibatch up to which a stack is faster than separate calls."""
+
+_MOST_THREADED_WEIGHTS = 5_000_000
+"""The size of a module up to which several may hold their activations and a copy of their state at once."""
 
 _BETAS = 0.9, 0.99
 
@@ -203,6 +206,8 @@ class Instance:
         if any(type(part).train is not nn.Module.train for part in self.network.modules()):
             raise UnstackableError("a layer has its own method train")
         layout = layout_of(self.network)
+        if sum(map(Tensor.numel, layout.tensors)) > _MOST_THREADED_WEIGHTS:
+            raise UnstackableError(f"they have more than {_MOST_THREADED_WEIGHTS:,} weights")
         return layout._replace(key=layout.key + repr(self._mode.fixed_names).encode())
 
     # --- trials -------------------------------------------------------------------------------------------------------

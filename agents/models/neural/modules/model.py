@@ -68,9 +68,11 @@ class ModuleModel:
     with 0.
 
     The module is in training mode during steps, and samples in evaluation mode without gradients. The global random
-    generators are seeded from `rng`. `state` holds the module's tensors and extra state, and all else that training
-    changes, such as optimisers and counters. A change inside a library's object is usually noticed only if that has a
-    `state_dict`. A class whose instances share a trained layer, or other state that training changes, is refused.
+    generators, and the `Draws` of a module that could be stacked, are seeded from `rng`.
+
+    `state` holds the module's tensors and extra state, and all else that training changes, such as optimisers and
+    counters. A change inside a library's object is usually noticed only if that has a `state_dict`. A class whose
+    instances share a trained layer, or other state that training changes, is refused.
 
     On a GPU, the module first runs as it was written, and then with the GPU as torch's default device. If it still
     mixes devices, `auto` moves it to the CPU. Kernels are deterministic where torch has such kernels, and it warns of
@@ -97,7 +99,8 @@ class ModuleModel:
         seed: the seed of the initial weights.
         device: `auto`, `cpu`, `cuda`, …. `auto` selects a CUDA device if there is one and the module works on it.
         threads: the number of threads per CPU operation.
-        stacked: whether 16 or more small modules may run as one stacked network on the CPU, if that is safe.
+        stacked: whether modules on the CPU may be computed together, if that is safe. 16 or more small ones then run as
+            one stacked network, and large ones in parallel threads.
         tries: whether the constructor tries other instances of the module on noise, and discards them.
 
     Raises:

@@ -15,9 +15,9 @@ from ..population.member import Task
 from ..population.stack import Stack, Values
 from ..tensors import as_array
 from ..trainer.errors import LossError, outcome
-from .draws import Draws
 from .instance import FEWEST_STACKED, Instance
 from .jobs import Sampling, Training, decoded, trainings
+from .randomness.draws import Draws
 
 if TYPE_CHECKING:
     from .model import ModuleModel

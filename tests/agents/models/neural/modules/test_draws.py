@@ -8,9 +8,9 @@ from torch.func import vmap
 from torch.nn import functional
 from torch.utils.checkpoint import checkpoint
 
-from nashgossip.agents.models.neural.modules.counter_stream import as_normal, as_uniform, random_bits
-from nashgossip.agents.models.neural.modules.draws import Draws
-from nashgossip.agents.models.neural.modules.random_functions import SUBSTITUTES
+from nashgossip.agents.models.neural.modules.randomness.counter_stream import as_normal, as_uniform, random_bits
+from nashgossip.agents.models.neural.modules.randomness.draws import Draws
+from nashgossip.agents.models.neural.modules.randomness.random_functions import SUBSTITUTES
 from nashgossip.agents.models.neural.population.layout import UnstackableError
 from nashgossip.agents.models.seeding import seeded_globals
 

@@ -7,7 +7,7 @@ import torch
 from torch import Tensor
 from torch.overrides import TorchFunctionMode
 
-from ..population.layout import UnstackableError
+from ...population.layout import UnstackableError
 from .counter_stream import random_bits
 from .random_functions import SUBSTITUTES, UnsupportedCallError
 

@@ -1,0 +1,1 @@
+"""The random numbers of plain modules, which depend only on the player and its move."""

@@ -51,7 +51,7 @@ def test_a_dependency_network_stratifies_within_the_class():
 
 def test_a_stack_of_stratified_and_plain_players_generates_what_each_does_alone(monkeypatch):
     monkeypatch.setattr(stacked_models, "FEWEST", 2)
-    monkeypatch.setattr(stacked_models, "usable_cpus", lambda: 1)  # one stack holds all three
+    models = [hvae(k) for k in range(3)]
     alone, stacked = ([np.random.default_rng(0), stratified(1), stratified(2)] for _ in range(2))
     found = models[0].at_once("generate", models, [(60, rng) for rng in stacked])
     for model, (batch,), one, other in zip(models, found, alone, stacked, strict=True):

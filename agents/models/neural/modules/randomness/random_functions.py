@@ -71,7 +71,7 @@ def _normal(bits: Bits, mean: Any, std: Any = 1.0, size: Sequence[int] | None = 
     if size is None:
         # Torch gives such a draw the gradient 0, and not that of the reparametrisation.
         _require(not options and len({one.dtype for one in tensors}) == 1 and _has_no_gradient(*tensors))
-        like = torch.broadcast_tensors(*tensors)[0]
+        like = torch.broadcast_tensors(*tensors)[0]  # type: ignore[no-untyped-call]
     else:
         _require(not tensors)
         like = _floats(_template(torch.empty, size, **options))

@@ -4,6 +4,7 @@ import atexit
 import ctypes
 import gc
 import platform
+import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -26,6 +27,14 @@ _OF_A_COMMAND = 5000
 
 _MALLOC_OPTIONS = {-1: 128 * 2**20, -3: 32 * 2**20}
 """The values of glibc's `M_TRIM_THRESHOLD` and `M_MMAP_THRESHOLD`, in bytes."""
+
+_WANTED: list[int] = []
+"""The threshold of young objects that each open `allocating_in_bulk` block wants."""
+
+_THRESHOLD = {"usual": 0, "applied": 0}
+"""The threshold without these blocks, and the one that they have set last."""
+
+_CHANGING_THRESHOLD = threading.RLock()  # A collection may close a generator, and with it a block, at any time.
 
 _RELEASE_S = 5.0
 _RELEASED = {"time": time.monotonic()}
@@ -81,15 +90,24 @@ def allocating_in_bulk(players: int = _BULK) -> Iterator[None]:
     """Makes all collections rare in a block that creates many objects and few cycles, such as saving a checkpoint.
 
     A block that plays a game passes the number of `players`. Garbage then stays in proportion to the game, and nothing
-    changes for up to 100 players.
+    changes for up to 100 players. Blocks may end in any order, as those of generators and of threads do.
     """
-    young = gc.get_threshold()[0]
     wanted = min(_OBJECTS_PER_PLAYER * players, _BULK)
-    raised = 0 < young < wanted  # An enclosing block or another thread may have raised it, and then restores it.
-    if raised:
-        gc.set_threshold(wanted)
+    with _CHANGING_THRESHOLD:
+        _WANTED.append(wanted)
+        _apply_threshold()
     try:
         yield
     finally:
-        if raised:
-            gc.set_threshold(young)
+        with _CHANGING_THRESHOLD:
+            _WANTED.remove(wanted)
+            _apply_threshold()
+
+
+def _apply_threshold() -> None:
+    current = gc.get_threshold()[0]
+    if current != _THRESHOLD["applied"]:  # Other code has set it.
+        _THRESHOLD["usual"] = current
+    is_enabled = _THRESHOLD["usual"] > 0
+    _THRESHOLD["applied"] = max([_THRESHOLD["usual"], *_WANTED]) if is_enabled else 0
+    gc.set_threshold(_THRESHOLD["applied"])

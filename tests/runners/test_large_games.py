@@ -5,6 +5,7 @@ import subprocess
 import sys
 from collections import Counter
 from collections.abc import Iterator
+from contextlib import ExitStack
 from dataclasses import dataclass
 from importlib import import_module
 from types import SimpleNamespace
@@ -145,6 +146,7 @@ def test_start_estimate_and_start_limit_grow_with_the_players_of_a_process() -> 
 
 @pytest.fixture
 def default_thresholds() -> Iterator[None]:
+    gc.collect()  # It closes the abandoned games of other tests, which may have raised the threshold.
     before = gc.get_threshold()
     gc.set_threshold(700, 10, 10)
     yield
@@ -164,6 +166,16 @@ def test_collections_are_spaced_out_only_while_many_players_play(players: int, e
     with allocating_in_bulk(players):
         assert gc.get_threshold() == (expected, 10, 10)
     assert gc.get_threshold() == (700, 10, 10)
+
+
+@pytest.mark.usefixtures("default_thresholds")
+def test_bulk_allocations_may_end_in_any_order() -> None:
+    with ExitStack() as first, ExitStack() as second:
+        first.enter_context(allocating_in_bulk(1000))
+        second.enter_context(allocating_in_bulk(2000))
+        first.close()
+        assert gc.get_threshold()[0] == 40_000
+    assert gc.get_threshold()[0] == 700
 
 
 @pytest.mark.slow

@@ -9,6 +9,7 @@ from typing import Any
 import numpy as np
 
 from ....agents import Player
+from ....agents.garbage import allocating_in_bulk
 from ....agents.models.protocol import limited_threads
 from ....agents.models.seeding import mark_game_thread
 from ....games import Game
@@ -167,6 +168,11 @@ class Timetable:
 
     def stops(self, simulation: Simulation, resume: Resume | None) -> Iterator[Observation | Pause]:
         """Plays a simulation to its end, wherever its moves are computed, and yields its observations and pauses."""
+        # Each round replaces all messages, and a collection after every round would visit the new ones in vain.
+        with allocating_in_bulk(len(simulation.players)):
+            yield from self._stops(simulation, resume)
+
+    def _stops(self, simulation: Simulation, resume: Resume | None) -> Iterator[Observation | Pause]:
         simulation.every = self.every
         simulation.time_limit = self.time_limit or math.inf
         if resume is None:

@@ -17,12 +17,7 @@ from ...games.privacy import PrivacyError
 from ..streams import Streams
 from .accounting import ReleaseAccountant
 from .protocol import Array, Source, State
-
-_MOST_STACKED = 256
-"""The largest number of statistics for which the sources of several models are stacked.
-
-Beyond it, copying costs more than it saves.
-"""
+from .weighted_sums import weighted_sums
 
 _NONE = frozenset[str]()
 
@@ -203,10 +198,9 @@ class ExponentialFamilyModel:
         self, models: Sequence[ExponentialFamilyModel], mixtures: Sequence[Sequence[Source]]
     ) -> Sequence[tuple[None] | None]:
         try:
-            if self.family.size <= _MOST_STACKED:
-                responses = _stacked_responses(models, mixtures)
-            else:
-                responses = [model._response(sources) for model, sources in zip(models, mixtures, strict=True)]
+            statistics = [model._statistics(sources) for model, sources in zip(models, mixtures, strict=True)]
+            weights = [[source.weight for source in sources] for sources in mixtures]
+            responses = weighted_sums(statistics, weights, self.family.size)
         except Exception:  # No model has changed. Separate calls raise the error again, with the name of its player.
             return [None] * len(models)
         for model, response in zip(models, responses, strict=True):
@@ -274,23 +268,34 @@ class ExponentialFamilyModel:
         """
         family = self.family
         of_rows = family.mean_statistics
-        lifted = self._own_is_noisy and self.accountant is None
-        private_rows = sum([len(source.batch) for source in sources if source.own])
         statistics = []
-        for source in sources:
-            batch = source.batch
-            own_rows = private_rows if source.own else 0
-            if own_rows and self._own is not None and not lifted:
-                mean = self._own
-            elif self._partial is not None and not set(self.space.names) <= set(batch.space.names):
-                mean = self._smoothed(self._partial.expected_statistics(batch, self.mean_parameters), own_rows)
-            elif own_rows:
-                key = family, self.smoothing, own_rows
-                mean = batch.known(key, lambda rows: self._smoothed(of_rows(rows), private_rows))
+        for batch, _, is_own in sources:
+            if is_own:
+                mean = self._private_statistics(batch, sources)
+            elif self._partial is not None and self._lacks_variables(batch):
+                mean = self._partial.expected_statistics(batch, self.mean_parameters)
             else:
                 mean = batch.known(family, of_rows)
             statistics.append(mean)
         return statistics
+
+    def _private_statistics(self, batch: Batch, sources: Sequence[Source]) -> Array:
+        """Returns the smoothed mean statistics of a batch of private rows, which is among the `sources`."""
+        own_rows = 0
+        for source in sources:
+            if source.own:
+                own_rows += len(source.batch)
+        if own_rows and self._own is not None:
+            is_lifted = self._own_is_noisy and self.accountant is None
+            if not is_lifted:
+                return self._own
+        if self._partial is not None and self._lacks_variables(batch):
+            return self._smoothed(self._partial.expected_statistics(batch, self.mean_parameters), own_rows)
+        key = self.family, self.smoothing, own_rows
+        return batch.known(key, lambda rows: self._smoothed(self.family.mean_statistics(rows), own_rows))
+
+    def _lacks_variables(self, batch: Batch) -> bool:
+        return not set(self.space.names) <= set(batch.space.names)
 
     def _smoothed(self, mean: Array, own_rows: int) -> Array:
         if not own_rows:
@@ -303,19 +308,6 @@ class ExponentialFamilyModel:
         if self._partial is not None:
             self._partial.require_member(mean)
         return mean
-
-
-def _stacked_responses(models: Sequence[ExponentialFamilyModel], mixtures: Sequence[Sequence[Source]]) -> list[Array]:
-    """Returns the `_response` of each model. The terms are added in the same order."""
-    pairs = zip(models, mixtures, strict=True)
-    statistics = np.array([mean for model, sources in pairs for mean in model._statistics(sources)])
-    size = models[0].family.size
-    if statistics.shape[1:] != (size,) or statistics.dtype != np.float64:
-        raise ValueError("the statistics cannot be stacked")
-    weights = np.array([source.weight for sources in mixtures for source in sources])
-    places = np.arange(len(models) * size).reshape(-1, size).repeat(list(map(len, mixtures)), axis=0)
-    responses = np.bincount(places.ravel(), (weights[:, None] * statistics).ravel(), len(models) * size)
-    return [response.copy() for response in responses.reshape(-1, size)]  # A view would keep all responses in memory.
 
 
 class PartialFamily(ABC):

@@ -175,6 +175,11 @@ class ClosedForm:
             return np.asarray(np.linalg.solve(np.eye(len(anchored)) - self.listening, anchored), np.float64)
         return solve_listening(self.listening, anchored)
 
+    @cached_property
+    def _anchored(self) -> Array:
+        """D μ̂, the part of each best response that comes from the private rows, `[N, d]`."""
+        return self.self_weights[:, None] * self.anchors
+
     def best_response(self, mu: Array) -> Array:
         """Returns each player's best response: the mean parameters that best fit its training mixture, `[N, d]`.
 
@@ -185,10 +190,12 @@ class ClosedForm:
         statistics of the rows that pass. If no row passes, the weight of j is redistributed among the receiver's other
         sources.
         """
-        response: Array = self.self_weights[:, None] * self.anchors
+        response: Array
         if not self.verifiers:
-            response += self.listening @ mu
+            response = self.listening @ mu
+            response += self._anchored
             return response
+        response = self._anchored.copy()
         total = self.self_weights.copy()
         for verifier in dict.fromkeys(self.verifiers):
             listeners = [i for i, own in enumerate(self.verifiers) if own == verifier]

@@ -180,7 +180,7 @@ class MoveInputs:
         starts = np.arange(len(counts) + 1, dtype=np.int64) << 32
         is_message = sequence >= 0
         keys = starts[self.sender[is_message]] + sequence[is_message]
-        read = np.unique(keys)
+        read = distinct(keys)
         sequence[is_message] = np.searchsorted(read, keys)
         self.message = sequence
         # A player with M moves writes in M + 1 states, which takes M + 2 bounds: those of i begin at first[i] + 2i.
@@ -224,6 +224,29 @@ def _alike(specs: Sequence[PlayerSpec], counts: Integers, columns: Integers) -> 
 def in_parts(players: Integers) -> list[Integers]:
     """Splits an array of players into parts that are small enough to process together."""
     return blocks_of(players, _AT_ONCE)
+
+
+def as_index(players: Integers) -> Integers | slice:
+    """Returns a slice in place of consecutive ascending players, because it selects their rows without a copy.
+
+    >>> as_index(np.array([2, 3, 4])), as_index(np.array([2, 4, 3]))
+    (slice(2, 5, None), array([2, 4, 3]))
+    """
+    if len(players) and (players[1:] == players[:-1] + 1).all():
+        return slice(int(players[0]), int(players[-1]) + 1)
+    return players
+
+
+def distinct(numbers: NDArray[Any]) -> NDArray[Any]:
+    """Returns `np.unique` of a flat array of integers. Sorting is several times as fast as NumPy's hash table.
+
+    >>> distinct(np.array([3, 1, 3]))
+    array([1, 3])
+    """
+    ordered = np.sort(numbers)
+    is_first = np.ones(len(ordered), bool)
+    is_first[1:] = ordered[1:] != ordered[:-1]
+    return ordered[is_first]
 
 
 def _with_first_moves_apart(by_graph: Sequence[Senders], lengths: Integers) -> tuple[list[Senders], Integers]:

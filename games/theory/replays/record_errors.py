@@ -11,6 +11,7 @@ from ....topology._support.values.arrays import Integers
 from ...families.base import Array, ExponentialFamily
 from ...families.composite import ClassConditional
 from ..message_noise import SIMULATED, simulated_errors
+from .move_inputs import as_index, distinct
 from .result import Replay
 from .states import ReplayStates
 
@@ -73,16 +74,19 @@ class RecordErrors:
 
     def add(self, players: Integers, at: Integers) -> None:
         """Stores the current expected errors of the given players. `at` gives the record number of each player."""
-        states = self._states.matrix[players]
+        index = as_index(players)
+        states = self._states.matrix[index]
         variances = self._states.variances(states)
         noise, expected = states[:, self._states.histories], states[:, self._states.mean]
         if (late := at >= self._since).any():
             # Sum the sources rather than the variances, because the noise of successive records is correlated.
-            self._sources[players[late]] += self._states.sources(states[late])
-            self._level[players[late]] += expected[late]
-            self._initial[players[late]] += states[late, self._states.initial]
+            late_players = index if late.all() else players[late]
+            late_states = states if late.all() else states[late]
+            self._sources[late_players] += self._states.sources(late_states)
+            self._level[late_players] += late_states[:, self._states.mean]
+            self._initial[late_players] += late_states[:, self._states.initial]
         if self._equilibrium is None:
-            errors = expected - self._fixed[players]
+            errors = expected - self._fixed[index]
         else:
             errors = expected.copy()
             for k in np.unique(at).tolist():
@@ -91,7 +95,7 @@ class RecordErrors:
         crossed = np.zeros((len(players), self._states.drawn))
         # Skip the product once the initial error has decayed. The negation lets the NaN of absent players through.
         if (biased := ~(bias <= _NEGLIGIBLE * variances)).any():
-            crossed[biased] = errors[biased] @ self._directions
+            crossed[biased] = errors[as_index(np.flatnonzero(biased))] @ self._directions
         cross_variance = 4 * variances * (crossed**2).mean(axis=1)  # 4 C uᵀΣu / d
         self._squares[at, players] = bias + variances
         self._variances[at, players] = np.where(np.isnan(bias), np.nan, variances)
@@ -99,9 +103,9 @@ class RecordErrors:
             self._from_point[at, players] = ((expected - self._point) ** 2).mean(axis=1) + self._variances[at, players]
         self._deviations[at, players] = np.sqrt(2 * variances**2 / self._independent + cross_variance)
         here = ~np.isnan(bias)  # absent players have no target
-        for k in np.unique(at[here]):
-            now = np.flatnonzero(here & (at == k))
-            own = noise[now]
+        for k in distinct(at[here]):
+            now = as_index(np.flatnonzero(here & (at == k)))
+            own = np.ascontiguousarray(noise[now])
             self._noise[k] += np.einsum("ij,ij->j", own, own)
             self._crossed[k] += 2 * np.einsum("ij,ij->j", own, crossed[now])
             if self._vector is not None:

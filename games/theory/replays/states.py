@@ -1,6 +1,6 @@
 """The means and the noise of players, memories and messages, to which a replay applies the moves."""
 
-from collections.abc import Iterator
+from collections.abc import Hashable, Iterator
 from typing import Any, final
 
 import numpy as np
@@ -11,7 +11,7 @@ from ...game import Game, message_rows, specs_of
 from ...training_weights import drawing_noise
 from ..equilibrium import ClosedForm, is_of_bits
 from ..message_noise import effective_rows
-from .move_inputs import MoveInputs, ReplayError, in_parts, ranges
+from .move_inputs import MoveInputs, ReplayError, as_index, distinct, in_parts, ranges
 
 HISTORIES = 256
 """The number of simulated realisations of the noise (histories) from which a replay estimates standard errors."""
@@ -96,6 +96,7 @@ class ReplayStates:
         self._row = np.full(len(self._readers), -1, np.int32)  # of each message
         self._written = np.append(np.zeros(len(self._readers), bool), True)  # The last stands for "no message".
         self._free = list(range(fixed, fixed + 2 * n))
+        self._last_anchored: tuple[Hashable, Array] | None = None
 
     def follow(self, records: Integers) -> Iterator[tuple[Integers, Integers]]:
         """Applies all logged moves, and pauses whenever players reach a record, a time at which metrics were recorded.
@@ -166,15 +167,25 @@ class ReplayStates:
                     self._remember(listener, sender, self.matrix[row])
         starts = np.searchsorted(owners, np.arange(len(players) + 1))
         new = csr_array((moves.weight[entries], rows, starts), shape=(len(players), len(self.matrix))) @ self.matrix
+        index = as_index(players)
         if (kept := moves.kept[numbers, None]).any():
-            new += kept * self.matrix[players]
-        new[:, self.mean] += moves.own[numbers, None] * self.closed_form.anchors[players]  # μ̂ has no noise
-        self.matrix[players] = new
+            new += kept * self.matrix[index]
+        new[:, self.mean] += self._anchored(index, moves.own[numbers])  # μ̂ has no noise
+        self.matrix[index] = new
         if self._stream_deviations is not None:
             self._add_stream_noise(players, turns + 1, moves.own[numbers] * self._stream_deviations[players])
         # a message frees its row after its last reader
         np.subtract.at(self._readers, messages, np.int32(1))
-        self._free += self._row[np.unique(messages[self._readers[messages] == 0])].tolist()
+        self._free += self._row[distinct(messages[self._readers[messages] == 0])].tolist()
+
+    def _anchored(self, players: Integers | slice, own: Array) -> Array:
+        """Returns a μ̂ of the given players. Most rounds have the players and the weights a of the previous one."""
+        key = players, own.tobytes()
+        if isinstance(players, slice) and self._last_anchored is not None and self._last_anchored[0] == key:
+            return self._last_anchored[1]
+        anchored = own[:, None] * self.closed_form.anchors[players]
+        self._last_anchored = (key, anchored) if isinstance(players, slice) else None
+        return anchored
 
     def _remember(self, listener: int, sender: int, message: Array) -> None:
         """Adds a message to the memory that a receiver keeps of one sender.
@@ -215,7 +226,8 @@ class ReplayStates:
             self.matrix = np.pad(self.matrix, ((0, more), (0, 0)))
         self._row[messages] = rows = np.array(self._free[len(self._free) - len(messages) :], np.int64)
         del self._free[len(self._free) - len(messages) :]
-        self.matrix[rows] = states = self.matrix[writers]
+        states = self.matrix[as_index(writers)]
+        self.matrix[rows] = states
         if self._rng is None or not len(rows):
             return
         mu = states[:, self.mean]
@@ -239,7 +251,9 @@ class ReplayStates:
         tracked exactly, each row also gets a new column that holds its standard deviation.
         """
         assert self._rng is not None  # without a generator there is no noise
-        self.matrix[rows, self.histories] += deviations[:, None] * self._rng.standard_normal((len(rows), self.drawn))
+        noise = self._rng.standard_normal((len(rows), self.drawn))
+        noise *= deviations[:, None]
+        self.matrix[rows, self.histories] += noise
         if self.exact:
             self.matrix[rows, self._used + np.arange(len(rows))] += deviations
             self._used += len(rows)

@@ -15,13 +15,14 @@ To support batched calls, a model implements `Batchable`. Other models run one a
 
 import threading
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from operator import itemgetter
 from typing import Any, final
 
 from ..games import Batch
 from ..games.space import Promise
-from .models.protocol import ModelError, Request, WaitingFor, kind_of
+from .message_rounding import rounded_together
+from .models.protocol import ModelError, Request, Source, WaitingFor, kind_of
 from .models.seeding import restoring_once
 
 
@@ -113,6 +114,7 @@ class DeferredCalls:
         self._most, self._raises = most, raises
         self._stages: list[list[_Call]] = []
         self._added = self._waiting = 0
+        self._has_promised = False  # Whether any lazy rows may still be missing.
         self._failed: list[tuple[int, ModelError]] = []  # with the number of the call
         self._outer: DeferredCalls | None = None
         self._lock = threading.RLock()  # another thread may read lazy rows
@@ -134,22 +136,30 @@ class DeferredCalls:
         with self._lock:
             if self._waiting >= self._most or (self._raises and self._failed):
                 self.flush()  # this also re-raises a failure that a caller has caught and ignored
-            model = request.model
+            key = id(request.model)
             generates = request.method != "learn"
-            previous = self.newest.get(id(model))
+            previous = self.newest.get(key)
             stage = 0 if previous is None else previous.stage + 1
-            for source in () if generates else request.what:
-                origin = source.batch.promise
-                if type(origin) is _Call and origin.calls is self and origin.error is None and origin.stage >= stage:
-                    stage = origin.stage + 1
+            if self._has_promised and not generates:
+                stage = self._after_senders(request.what, stage)
             if stage == len(self._stages):
                 self._stages.append([])
-            call = _Call(request, self, self._added, stage)
+            call = self.newest[key] = _Call(request, self, self._added, stage)
             self._stages[stage].append(call)
-            self.newest[id(model)] = call
             self._added += 1
             self._waiting += 1
-            return call.batch(model.space, request.rows) if generates else None
+            if not generates:
+                return None
+            self._has_promised = True
+            return call.batch(request.model.space, request.rows)
+
+    def _after_senders(self, sources: Sequence[Source], stage: int) -> int:
+        """Returns the first stage from `stage` on that follows the queued calls that generate the sources."""
+        for source in sources:
+            origin = source.batch.promise
+            if type(origin) is _Call and origin.calls is self and origin.error is None and origin.stage >= stage:
+                stage = origin.stage + 1
+        return stage
 
     def flush(self) -> None:
         """Runs all queued calls.
@@ -166,6 +176,8 @@ class DeferredCalls:
                         del stages[0]
             finally:
                 self._cancel(stages)
+                if not self._stages:
+                    self._has_promised = False
         if self._raises and self._failed:
             raise min(self._failed, key=itemgetter(0))[1]
 
@@ -185,7 +197,7 @@ class DeferredCalls:
         groups = defaultdict[Hashable, list[_Call]](list)
         for call in stage:
             request = call.request
-            if request.player in self.failures:
+            if self.failures and request.player in self.failures:
                 call.error = self.failures[request.player]
                 continue
             kind = None if request.method in getattr(request.model, "alone", ()) else kind_of(request.model)
@@ -196,12 +208,14 @@ class DeferredCalls:
     def _run_batch(self, calls: Sequence[_Call]) -> None:
         """Runs calls of one method on one kind of model. A call that the batch does not answer runs alone."""
         requests = [call.request for call in calls]
-        answers: Sequence[tuple[Any] | None] = [None] * len(calls)
+        answers: Iterable[tuple[Any] | None] = [None] * len(calls)
         if len(calls) > 1:
             models = [request.model for request in requests]
             arguments = [(one.what, one.rng) for one in requests]
             with WaitingFor(lambda: [request.player for request in requests]):
                 answers = models[0].at_once(requests[0].method, models, arguments)
+            if requests[0].rounding is not None:
+                answers = rounded_together(requests, answers)
         for call, request, answer in zip(calls, requests, answers, strict=True):
             try:
                 rows = request.answer() if answer is None else request.checked(answer[0])
@@ -230,9 +244,14 @@ class _Call(Promise):
     they are read.
     """
 
+    __slots__ = ("callbacks", "calls", "error", "number", "request", "stage")
+
     def __init__(self, request: Request, calls: DeferredCalls, number: int, stage: int) -> None:
-        super().__init__()
-        self.request, self.calls, self.number, self.stage = request, calls, number, stage
+        Promise.__init__(self)
+        self.request = request
+        self.calls = calls
+        self.number = number
+        self.stage = stage
         self.error: ModelError | None = None  # raised when the lazy rows are read
         self.callbacks: tuple[Callable[[], None], ...] = ()  # see `when_done`
 

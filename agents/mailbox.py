@@ -161,18 +161,12 @@ class Mailbox:
                 return False
             sequence = message.sequence
             memory = self.memory
-            if sender in self._former and sequence <= self._read_up_to[sender]:
-                self.counts["outdated"] += 1
-                return False
-            if held and sequence <= held[0].sequence and sequence in [one.sequence for one in held]:
-                self.counts["duplicate"] += 1
+            may_be_old = self._former or (held and sequence <= held[0].sequence)
+            if may_be_old and (reason := self._refusal(sender, sequence)):
+                self.counts[reason] += 1
                 return False
             if len(held) == memory.window:  # the window is full, so the oldest message is evicted
-                oldest = held[-1].sequence
-                if sequence < oldest:
-                    self.counts["outdated"] += 1
-                    return False
-                if oldest > self._read_up_to[sender]:
+                if held[-1].sequence > self._read_up_to[sender]:
                     self.counts["replaced"] += 1
                 held = held[:-1]
             elif memory.window is None:
@@ -183,6 +177,17 @@ class Mailbox:
                 message = replace(message, keys=rng.random(len(message.batch)))
             self._received[sender] = _merged(held, [message], memory) if held or memory.budget else (message,)
             return True
+
+    def _refusal(self, sender: Hashable, sequence: int) -> str | None:
+        """Returns whether a message is `outdated` or a `duplicate`, or None if it is to be stored."""
+        held = self._received[sender]
+        if sender in self._former and sequence <= self._read_up_to[sender]:
+            return "outdated"
+        if sequence in [one.sequence for one in held]:
+            return "duplicate"
+        if len(held) == self.memory.window and sequence < held[-1].sequence:
+            return "outdated"
+        return None
 
     def kept(
         self, keep: Callable[[Hashable, Received], Received], *, commit: bool
@@ -235,17 +240,18 @@ class Mailbox:
                 newer ones evict them.
         """
         with self._lock:
-            held = {}
-            has_budget = self.memory.budget is not None
-            for sender, received in self._received.items():
-                if has_budget:
-                    received = tuple(one for one in received if one.batch)
-                if received:
-                    held[sender] = received
-                    if commit:
-                        self._read_up_to[sender] = received[0].sequence
+            held = self._received.copy()
+            if self.memory.budget is not None:
+                held = {sender: tuple(one for one in received if one.batch) for sender, received in held.items()}
+            if not all(held.values()):
+                held = {sender: received for sender, received in held.items() if received}
             if commit:
-                self.news, self._unread = self._unread, {}
+                read_up_to = self._read_up_to
+                for sender, received in held.items():
+                    read_up_to[sender] = received[0].sequence
+                if self.news or self._unread:
+                    self.news = self._unread
+                    self._unread = {}
                 if self._former:
                     for sender in self._former & held.keys():
                         self._retain(sender, held[sender])

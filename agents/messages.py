@@ -16,6 +16,7 @@ from ..games.messages.balanced import ClassWeights
 from ..games.messages.encoding import Encoding, has_byte_values, pack_rows, packed_bytes, unpack_rows
 from ..games.variables.variable import is_immutable
 from ..topology._support.reprs import short_repr
+from .mailbox import Received
 from .saved_rows import ByteRows
 
 _MADE = object()
@@ -54,6 +55,7 @@ class Message:
     _token: object = None
     _compact: _Compact | None = field(default=None, repr=False)
     weights: ClassWeights | None = field(default=None, repr=False)
+    _accepted: tuple[Space, int, Received] | None = field(default=None, init=False, repr=False)
 
     __repr__ = short_repr
 
@@ -109,6 +111,23 @@ class Message:
         arrays, weights = _without_weights({name: _owned(values) for name, values in arrays.items()})
         compact = _Compact(packed=_owned(packed[0])) if packed else None
         return Message(sender, sequence, arrays, _MADE, compact, weights)
+
+    def accepted(self, space: Space, max_rows: int, arrived: int, in_transit: int) -> Received:
+        """Validates the message like `checked`, and returns it as a mailbox stores it.
+
+        Consecutive receivers with the same requirements share one validation. If their `arrived` and `in_transit` are
+        equal too, they share the result.
+        """
+        if self._accepted is not None:
+            valid_space, valid_rows, kept = self._accepted
+            if valid_space is space and valid_rows == max_rows:
+                if kept.arrived == arrived and kept.in_transit == in_transit:
+                    return kept
+                return Received(kept.sequence, kept.batch, arrived, None, False, in_transit, kept.weights, kept.packed)
+        batch = self.checked(space, max_rows)
+        kept = Received(self.sequence, batch, arrived, None, False, in_transit, self.weights, self.packed)
+        object.__setattr__(self, "_accepted", (space, max_rows, kept))
+        return kept
 
     def checked(self, space: Space, max_rows: int) -> Batch:
         """Validates the message and returns its rows.

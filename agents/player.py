@@ -29,7 +29,7 @@ from .exchange.plan import ExchangePlan, exchanging_spec
 from .exchange.rows.mixture import training_mixture
 from .exchange.rows.move_log import MOST_LOGGED, log_as_array
 from .forecast import Forecast, Work
-from .mailbox import Mailbox, Received
+from .mailbox import Mailbox
 from .messages import Message
 from .models.checkpoints import checkpoint_of, restore
 from .models.protocol import GenerativeModel, ModelError, Source, State, WaitingFor, own_sources
@@ -121,8 +121,9 @@ class Player:
         self.speaker = self.exchanger.speaker
         self.weighting: Weighting | None = parts.weighting_of(self, weighting)
         self.metrics = parts.metrics_of(self)
-        self._trainers = parts.trainers_of(self)
-        self.continual = self._trainers.get("personal")
+        trainers = parts.trainers_of(self)
+        self._trainers = tuple(trainers.items())  # Each has the key of its entry in the player's state.
+        self.continual = trainers.get("personal")
 
     def open(self) -> Move:
         """Trains on the private rows alone, then generates the first messages.
@@ -171,7 +172,7 @@ class Player:
             self.previous_weights = None
         self.ready = self.ready or self._taught
         move = self.exchanger.publish(self, number)
-        for trainer in self._trainers.values():
+        for _, trainer in self._trainers:
             trainer.learn(self)
         return move
 
@@ -236,9 +237,10 @@ class Player:
             `type`, `range`, `finite`, `size`, `weights` (invalid weights of classes, or weights that this player's
             settings would ignore) and `content` (arrays that the exchange method does not accept).
         """
+        sender = message.sender
         try:
-            neighbour = self.senders.get(message.sender)
-            if self.spec.gossip.echo and message.sender == self.name:  # forged, as an echo is never sent
+            neighbour = self.senders.get(sender)
+            if sender == self.name and self.spec.gossip.echo:  # forged, as an echo is never sent
                 neighbour = None
         except Exception:  # a sender that cannot be hashed or compared
             neighbour = None
@@ -246,15 +248,14 @@ class Player:
             self.rejected["sender"] += 1
             return "sender"
         try:
-            batch = message.checked(neighbour.space, self.max_rows)
-            if message.weights is not None and (obstacle := ignores_weights(self.spec)):
+            kept = message.accepted(neighbour.space, self.max_rows, self.moves, in_transit)
+            if kept.weights is not None and (obstacle := ignores_weights(self.spec)):
                 raise BatchError("weights", f"got weights of classes, which {obstacle} would ignore")
-            self.exchanger.admit(batch)
+            self.exchanger.admit(kept.batch)
         except BatchError as error:
             self.rejected[error.reason] += 1
             return error.reason
-        kept = Received(message.sequence, batch, self.moves, None, False, in_transit, message.weights, message.packed)
-        self.mailbox.put(message.sender, kept)
+        self.mailbox.put(sender, kept)
         return None
 
     def answer(self, listener: Hashable) -> Message | None:
@@ -380,13 +381,13 @@ class Player:
         return stream(*self.key, purpose, self.moves)
 
     def _with_trainers(self, work: Work) -> Work:
-        for trainer in self._trainers.values():
+        for _, trainer in self._trainers:
             work = work._replace(further_examples=work.further_examples + trainer.timed_examples)
         return work
 
     def _saved_parts(self) -> dict[str, parts.Part]:
         """Returns the optional parts that the player has, by their keys in its state."""
-        by_key: dict[str, parts.Part | None] = {"guard": self.weighting, **self._trainers}
+        by_key: dict[str, parts.Part | None] = {"guard": self.weighting, **dict(self._trainers)}
         return {key: part for key, part in by_key.items() if part is not None}
 
     def _incoming_weights(self) -> IncomingWeights:

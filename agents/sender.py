@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
 from operator import index
 from typing import Any, final
 
@@ -12,10 +11,10 @@ from ..games import Batch, PlayerSpec, Space, SpaceError
 from ..games.adversaries import AttackContext
 from ..games.exchange.arrays import OpenSpace
 from ..games.messages.balanced import ClassWeights
-from ..games.messages.rounding import round_rows
 from ..games.space import with_groups
 from .forecast import Forecast, SizeOf, Work
 from .mailbox import Mailbox, Received
+from .message_rounding import Rounding
 from .messages import Message
 from .models.protocol import ModelError, State
 from .peer_choice import PeerChoice
@@ -89,11 +88,12 @@ class Speaker:
         self.peers = PeerChoice(name, spec.gossip, streams, mailbox.ages)
         self.listeners: Mapping[Hashable, Space] = {}
         self._may_ask: Mapping[Hashable, Space] = {}  # the listeners, and former ones
+        self._common_space: Space | None = None  # the variables that all of these are sent, if they are the same
         self._first: Batch | None = None
         self.sequence = 0
         self.rounding: Callable[[Batch], Batch] | None = None
         if "rounding" in streams:
-            self.rounding = partial(round_rows, encoding=spec.gossip.encoding, rng=streams["rounding"])
+            self.rounding = Rounding(spec.gossip.encoding, streams["rounding"])
 
     def connect(self, listeners: Mapping[Hashable, Space], former: Mapping[Hashable, Space]) -> None:
         """Sets the players that receive this player's messages; see `Player.connect`.
@@ -110,6 +110,9 @@ class Speaker:
                 )
         self.listeners = dict(listeners)
         self._may_ask = {**listeners, **former}
+        spaces = list(self._may_ask.values())
+        is_common = bool(spaces) and all(space is spaces[0] for space in spaces)
+        self._common_space = spaces[0] if is_common else None
 
     def publish(self, number: int, neighbours: Iterable[Hashable], generate: Generate | None) -> Move:
         """Creates the messages that the player sends in one move, and chooses the neighbours to request messages from.
@@ -160,8 +163,9 @@ class Speaker:
                 last = Received(sequence + count - 1, rows, number, weights=weights)
             if count > 0:
                 messages |= self._address(rows, weights, audience, sequence)
-            for k in range(1, count):  # an attack may repeat its rows with increasing sequence numbers
-                more += self._address(rows, weights, audience, sequence + k).items()
+            if count > 1:  # an attack may repeat its rows with increasing sequence numbers
+                for later in range(sequence + 1, sequence + count):
+                    more += self._address(rows, weights, audience, later).items()
         if last is not None:
             self._mailbox.put(self._name, last)
         return Move(number, messages, requests, tuple(more))
@@ -237,15 +241,18 @@ class Speaker:
 
         Receivers share one message object if they are sent the same variables.
         """
+        if listeners and self._common_space is not None:
+            return dict.fromkeys(listeners, self._message(batch, weights, self._common_space, sequence))
         by_space: dict[int, Message] = {}
         messages = {}
-        encoding = self._gossip.encoding
         for listener in listeners:
             space = self._may_ask[listener]
-            if (message := by_space.get(id(space))) is None:
-                content = batch if isinstance(space, OpenSpace) else batch.restrict(space)
-                message = by_space[id(space)] = Message.of(
-                    content, sender=self._name, sequence=sequence, encoding=encoding, weights=weights
-                )
-            messages[listener] = message
+            if id(space) not in by_space:
+                by_space[id(space)] = self._message(batch, weights, space, sequence)
+            messages[listener] = by_space[id(space)]
         return messages
+
+    def _message(self, batch: Batch, weights: ClassWeights | None, space: Space, sequence: int) -> Message:
+        content = batch if isinstance(space, OpenSpace) else batch.restrict(space)
+        encoding = self._gossip.encoding
+        return Message.of(content, sender=self._name, sequence=sequence, encoding=encoding, weights=weights)

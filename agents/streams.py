@@ -107,9 +107,9 @@ class PlayerStreams(Mapping[str, np.random.Generator]):
 
 @final
 class Streams:
-    """Combines the random streams of several players into one generator, whose first axis indexes the players.
+    """Combines the random streams of several players into one generator, whose arrays hold the players in turn.
 
-    Each player gets the same numbers as it would from its own stream.
+    The first axis has equally many entries for each player, who gets the same numbers as from its own stream.
 
     >>> both = Streams([np.random.default_rng(1), np.random.default_rng(2)]).random((2, 3))
     >>> bool((both[1] == np.random.default_rng(2).random(3)).all())
@@ -129,6 +129,8 @@ class Streams:
 
     def _filled(self, method: str, shape: tuple[int, ...]) -> NDArray[np.float64]:
         drawn = np.empty(shape)
-        for rng, part in zip(self._streams, drawn, strict=True):
+        if len(drawn) % len(self._streams):
+            raise ValueError(f"the shape is {shape}, expected a multiple of {len(self._streams)} along the first axis")
+        for rng, part in zip(self._streams, drawn.reshape(len(self._streams), -1), strict=True):
             getattr(rng, method)(out=part)
         return drawn

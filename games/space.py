@@ -2,7 +2,6 @@
 
 import math
 import sys
-import weakref
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Container, Iterator, Mapping, Sequence
 from contextvars import ContextVar
@@ -186,7 +185,10 @@ class Batch:
     @property
     def _stored(self) -> Mapping[str, NDArray[Any]]:
         """The values by variable, with pixels that may still be bytes."""
-        return cast("Mapping[str, NDArray[Any]]", self.made()._arrays)
+        if self.promise is not None:
+            self.made()
+        assert self._arrays is not None  # A promise either fills them or raises an error.
+        return self._arrays
 
     def _scale_pixels(self) -> None:
         names = self._pixels
@@ -259,11 +261,12 @@ class Batch:
 
         Receivers of the same batch thus compute its statistics only once. The caller must not modify the result.
         """
-        before = (self if self.promise is None else self.made())._known
-        if before is None or (before[0] is not who and before[0] != who):
-            return self.remember(who, make(self))
-        result: Result = before[1]
-        return result
+        before: tuple[Any, Result] | None = self._known if self.promise is None else self.made()._known
+        if before is not None:
+            key, result = before
+            if key is who or key == who:
+                return result
+        return self.remember(who, make(self))
 
     def remember[Result](self, who: Any, result: Result) -> Result:
         """Caches `result` in the batch under the key `who`, and returns it. The method `known` reads this cache."""
@@ -382,7 +385,7 @@ class Batch:
             if not isinstance(rows, Batch) and hasattr(rows, "concatenate"):
                 return cast("Batch", rows.concatenate(batches))
         space = batches[0].space
-        if any(b.space != space for b in batches):
+        if any(b.space is not space and b.space != space for b in batches):
             raise SpaceError("concatenate needs batches over one space")
         joined = batches[0]._derive(space, {n: np.concatenate([b[n] for b in batches]) for n in space.names})
         return with_groups(joined, groups_of(batches))
@@ -427,14 +430,16 @@ def over_space(space: Space, batch: Batch) -> Batch:
 class Promise(ABC):
     """A deferred computation of rows. A lazy batch holds a promise in place of its rows until they are generated."""
 
+    __slots__ = ("_kept", "_waiting")
+
     def __init__(self) -> None:
-        self._waiting: list[weakref.ref[Batch]] = []
+        self._waiting: list[Batch] = []
         self._kept: Batch | None = None
 
     def batch(self, space: Space, rows: int) -> Batch:
         """Returns a lazy batch with `rows` rows over `space`. The space may be a subset of the promised variables."""
         promised = _batch(space, None, rows, self)
-        self._waiting.append(weakref.ref(promised))
+        self._waiting.append(promised)
         if self._kept is not None:  # another thread has just made them
             self.keep(self._kept)
         return promised
@@ -449,12 +454,11 @@ class Promise(ABC):
         Each batch gets only the variables of its own space.
         """
         self._kept = rows
-        for promised in self._waiting:
-            if (batch := promised()) is not None:
-                own = rows.restrict(batch.space)
-                batch._arrays = own.arrays
-                batch._known = own._known
-                batch.promise = None
+        for batch in self._waiting:
+            own = rows if batch.space is rows.space else rows.restrict(batch.space)
+            batch._arrays = own.arrays
+            batch._known = own._known
+            batch.promise = None
 
 
 def batch_with_pixels(space: Space, arrays: Mapping[str, Any], pixels: Collection[str] = ()) -> Batch:

@@ -36,13 +36,17 @@ class Ragged(Sequence[NDArray[Any] | None]):
         """Stacks copies of the arrays. A `Ragged` is returned as it is."""
         if isinstance(arrays, Ragged):
             return arrays
-        members = by_key(((array.shape, array.dtype), k) for k, array in enumerate(arrays) if array is not None)
+        members = positions_by_key([None if array is None else (array.shape, array.dtype) for array in arrays])
+        members.pop(None, None)
         groups = [(np.array(at), np.array([arrays[k] for k in at])) for at in members.values()]
         return Ragged.assemble(len(arrays), groups)
 
     @staticmethod
     def assemble(n: int, groups: Sequence[tuple[NDArray[np.int64], NDArray[Any]]]) -> Ragged:
-        """Builds a sequence of length `n` from pairs of positions and stacked arrays. A later pair takes precedence."""
+        """Builds a sequence of length `n` from pairs of positions and stacked arrays. A later pair takes precedence.
+
+        The sequence may keep the stacked arrays without copying them.
+        """
         block, row = np.full(n, -1), np.zeros(n, np.int64)
         by_kind = by_key(((stacked.shape[1:], stacked.dtype), stacked) for _, stacked in groups)
         sizes = dict.fromkeys(by_kind, 0)
@@ -51,7 +55,8 @@ class Ragged(Sequence[NDArray[Any] | None]):
             kind = stacked.shape[1:], stacked.dtype
             block[at], row[at] = numbers[kind], sizes[kind] + np.arange(len(at))
             sizes[kind] += len(at)
-        return Ragged([np.concatenate(parts) for parts in by_kind.values()], block, row)
+        blocks = [parts[0] if len(parts) == 1 else np.concatenate(parts) for parts in by_kind.values()]
+        return Ragged(blocks, block, row)
 
     @staticmethod
     def concatenate(parts: Sequence[Ragged]) -> Ragged:
@@ -96,3 +101,14 @@ class Ragged(Sequence[NDArray[Any] | None]):
             return self.take(at)
         number = self.block.item(at)
         return None if number < 0 else self.blocks[number][self.row.item(at), ...]
+
+
+def positions_by_key[Key](keys: Sequence[Key]) -> dict[Key, list[int]]:
+    """Returns the ascending positions at which each key occurs.
+
+    >>> positions_by_key("aba")
+    {'a': [0, 2], 'b': [1]}
+    """
+    if keys and keys.count(keys[0]) == len(keys):  # The players of most games are alike.
+        return {keys[0]: list(range(len(keys)))}
+    return by_key(zip(keys, range(len(keys)), strict=True))

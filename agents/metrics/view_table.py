@@ -1,21 +1,21 @@
 """The snapshots of many players, stored by column."""
 
 import math
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields
 from functools import cached_property
 from itertools import chain
+from operator import itemgetter
 from typing import Any, final, overload
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ...topology._support.values.mappings import by_key
 from ..exchange.rows.move_log import log_as_array
 from ..mailbox import Mailbox
 from ..models.protocol import Array
 from ..player import Player
-from .ragged import Ragged
+from .ragged import Ragged, positions_by_key
 from .recorded import COUNTERS
 from .views import PlayerView, current_mean, embedding_of, privacy_spent, shares
 
@@ -81,7 +81,8 @@ class ViewTable(Sequence[PlayerView]):
         n, mailboxes = len(players), [player.mailbox for player in players]
         moves = np.array([player.moves for player in players], np.int64)
         now = (moves + np.fromiter(moving, bool)).tolist()
-        ages = np.fromiter(map(Mailbox.mean_ages, mailboxes, now, strict=True), (np.float64, 2))
+        pairs = map(Mailbox.mean_ages, mailboxes, now, strict=True)
+        ages = np.fromiter(chain.from_iterable(pairs), np.float64).reshape(n, 2)
         counts = _columns([mailbox.counts for mailbox in mailboxes])
         declared = {one.name: np.maximum(counts.pop(one.name, 0), np.zeros(n, np.int64)) for one in COUNTERS}
         return ViewTable(
@@ -174,7 +175,7 @@ def _taken_moves(players: Sequence[Player]) -> Ragged:
     """Returns `take_moves` of each player. Logs whose rows have the same lengths are converted together."""
     logs = [player.log for player in players]
     groups = []
-    for lengths, at in by_key((tuple(map(len, log)), k) for k, log in enumerate(logs)).items():
+    for lengths, at in positions_by_key([tuple(map(len, log)) for log in logs]).items():
         rows = log_as_array([row for k in at for row in logs[k]])
         groups.append((np.array(at), rows.reshape(len(at), len(lengths), rows.shape[1])))
     for log in logs:
@@ -182,12 +183,15 @@ def _taken_moves(players: Sequence[Player]) -> Ragged:
     return Ragged.assemble(len(players), groups)
 
 
-def _keys(mappings: Iterable[Mapping[str, Any]]) -> Iterable[str]:
+def _keys(mappings: Iterable[Mapping[str, Any]]) -> Collection[str]:
     return dict.fromkeys(chain.from_iterable(mappings))
 
 
 def _columns(rows: Sequence[Mapping[str, int]]) -> dict[str, NDArray[np.int64]]:
-    return {key: np.array([row.get(key, MISSING) for row in rows], np.int64) for key in _keys(rows)}
+    keys = _keys(rows)
+    if set(map(len, rows)) == {len(keys)}:  # Every row has all keys.
+        return {key: np.fromiter(map(itemgetter(key), rows), np.int64, len(rows)) for key in keys}
+    return {key: np.array([row.get(key, MISSING) for row in rows], np.int64) for key in keys}
 
 
 def _row(columns: CountColumns, at: int) -> dict[str, int]:

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass
+from functools import lru_cache
 
 import numpy as np
 from numpy.typing import NDArray
@@ -73,14 +74,20 @@ def mean_parameters(player: Player) -> Array | None:
     Raises:
         ModelError: the model failed.
     """
-    partial_family = isinstance(getattr(player.model, "family", None), PartialFamily)
-    if partial_family and not isinstance(player.model, Tabulated):
+    family = getattr(player.model, "family", None)
+    if _is_partial(type(family)) and not isinstance(player.model, Tabulated):
         return None
     try:  # `model_failures` would take longer than the rest of this function
         mean: Array | None = getattr(player.model, "mean_parameters", None)
         return None if mean is None else np.asarray(mean)
     except Exception as error:
         raise ModelError.of(player.name, player.moves, "mean_parameters", error) from error
+
+
+@lru_cache(maxsize=64)
+def _is_partial(family: type) -> bool:
+    """Returns whether a class is a `PartialFamily`. Asking an abstract class takes as long as the rest of a view."""
+    return issubclass(family, PartialFamily)
 
 
 def current_mean(player: Player) -> Array | None:

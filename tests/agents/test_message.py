@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import Message
-from nashgossip.games import Space, Variable
+from nashgossip.games import BatchError, Space, Variable
 
 SPACE = Space((Variable("x", "real", (2,)), Variable("c", "categorical", categories=3)))
 BATCH = SPACE.batch({"x": [[0.5, 1.5], [2.5, 3.5]], "c": [0, 2]})
@@ -49,3 +49,16 @@ def test_a_message_is_frozen() -> None:
     message = Message.of(BATCH, sender="a", sequence=0)
     with pytest.raises(AttributeError):
         message.sequence = 1  # type: ignore[misc]
+
+
+def test_receivers_share_a_validation_only_if_their_requirements_are_equal() -> None:
+    message = Message.of(BATCH, sender="a", sequence=3)
+    first = message.accepted(SPACE, 2, arrived=1, in_transit=0)
+    assert message.accepted(SPACE, 2, arrived=1, in_transit=0) is first
+    for ages in ((2, 0), (1, 1)):
+        other = message.accepted(SPACE, 2, *ages)
+        assert (other.sequence, other.batch, other.arrived, other.in_transit) == (3, BATCH, *ages)
+    for space, max_rows, reason in ((SPACE, 1, "size"), (Space((SPACE["x"],)), 2, "space")):
+        with pytest.raises(BatchError) as refusal:
+            message.accepted(space, max_rows, arrived=1, in_transit=0)
+        assert refusal.value.reason == reason

@@ -1,6 +1,7 @@
 """The log of the messages on which each move has trained, from which the theory replays a run."""
 
 from collections.abc import Sequence
+from itertools import chain
 
 import numpy as np
 from numpy.typing import NDArray
@@ -35,13 +36,11 @@ def log_move(player: Participant, received: ReceivedRows, sequence: int) -> None
         for neighbour in player.neighbours:
             news = player.mailbox.news.get(neighbour, ())
             row += [len(news), *news]
+    elif window == 1 and not player.former and len(received) == len(player.neighbours):
+        row += [messages[0].sequence for messages in received.values()]  # This usual case needs no padding.
     else:
         for neighbour in player.neighbours:
-            messages = received.get(neighbour, ())
-            if len(messages) == window == 1:  # This is the usual case, which needs no list.
-                row.append(messages[0].sequence)
-            else:
-                row += _sequences(messages, window)
+            row += _sequences(received.get(neighbour, ()), window)
         if player.former:
             row += _of_former_neighbours(player, received, window)
     if max(row) > CLIPPED:
@@ -59,7 +58,7 @@ def log_as_array(log: Sequence[Sequence[int]]) -> NDArray[np.int32]:
     rows = tuple(log)  # Another thread may append to the log meanwhile.
     width = max(map(len, rows), default=3)
     padded = [row if len(row) == width else [*row, *[-1] * (width - len(row))] for row in rows]
-    return np.array(padded, np.int32).reshape(-1, width)
+    return np.fromiter(chain.from_iterable(padded), np.int32).reshape(-1, width)
 
 
 def _shortened(number: int) -> int:

@@ -35,8 +35,9 @@ class Executor(Protocol):
     def watch(self, offline: Collection[Hashable]) -> None:
         """Takes the collection of offline players, which the simulation keeps up to date."""
 
-    def moves_of(self, name: Hashable) -> int:
-        """Returns the number of moves that a player has made."""
+    @property
+    def moves_of(self) -> Callable[[Hashable], int]:
+        """A function that returns the number of moves that a player has made."""
 
     def next_work(self, name: Hashable) -> Work:
         """Returns what a player's next move will compute."""
@@ -50,7 +51,7 @@ class Executor(Protocol):
     def answer(self, requests: Iterable[tuple[Hashable, Hashable]]) -> Iterable[Sent]:
         """Answers pull requests, which are pairs of the requesting player and its neighbour."""
 
-    def deliver(self, deliveries: Iterable[Delivery]) -> None:
+    def deliver(self, deliveries: Sequence[Delivery]) -> None:
         """Lets players receive messages."""
 
     def connect(self, name: Hashable, connection: Connection, graph: int) -> None:

@@ -164,7 +164,7 @@ class _Handover:
             elif not self._keeps_links:
                 self._settle(transfer.receiver, transfer)
                 if self._has_edge(transfer):
-                    new._transport.send(self._in_this_round(transfer))
+                    new._transport.send([self._in_this_round(transfer)])
 
     def _transmitting(self) -> Iterator[Transfer]:
         if (shared := self._old._transport._shared) is not None:

@@ -1,19 +1,20 @@
 """Computes the moves of a simulation in this process."""
 
+from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import partial
+from itertools import chain
 from typing import Any, final
 
 from ....agents import Message, Move, Player, State, blueprints
-from ....agents.deferred_calls import DeferredCalls
+from ....agents.deferred_calls import DeferredCalls, when_done
 from ....agents.forecast import Work
 from ....agents.garbage import allocating_in_bulk
 from ....agents.metrics.view_table import ViewTable
 from ....agents.placement import Connection
 from ....agents.player_loops import PlayerLoop, begin_evaluation, begin_move
 from ....games import Game
-from ....topology._support.values.blocks import blocks_of
 from ....topology._support.values.mappings import without
 from ..measurements import Measurements, by_field
 from ..published import PublishedBatches
@@ -23,6 +24,9 @@ from .world import Delivery
 _TOGETHER = 128
 """The number of moves of exponential families that are batched. So few players stay in the CPU cache."""
 
+_CACHED_DELIVERIES = 512
+"""The number of simultaneous deliveries whose receivers stay in the CPU cache in any order."""
+
 
 @final
 class LocalExecutor:
@@ -31,6 +35,9 @@ class LocalExecutor:
     Arguments:
         game, seed, each: as for `Simulation`.
         edges: the number of edges along which messages can travel.
+
+    Attributes:
+        moves_of: a function that returns the number of moves that a player has made.
     """
 
     def __init__(self, game: Game, seed: int, edges: int, *, each: Callable[..., Iterable[Any]]) -> None:
@@ -50,6 +57,10 @@ class LocalExecutor:
         with self._allocating():
             self.nodes = {blueprint.name: blueprint.build() for blueprint in blueprints(game, seed)}
         self._players = {name: self.nodes[name] for name in game.graph}
+        self._has_attackers = any(player.spec.conduct is not None for player in self.nodes.values())
+        # Every message needs the move count of its receiver, who is rarely in the CPU cache.
+        self._moves = dict.fromkeys(self.nodes, 0)
+        self.moves_of: Callable[[Hashable], int] = self._moves.__getitem__
         self._game = game
         self.on_delivery: OnDelivery | None = None
 
@@ -57,10 +68,6 @@ class LocalExecutor:
         """Shares the collection of offline players with every player."""
         for player in self.nodes.values():
             player.offline = offline
-
-    def moves_of(self, name: Hashable) -> int:
-        """Returns the number of moves that a player has made."""
-        return self.nodes[name].moves
 
     def next_work(self, name: Hashable) -> Work:
         """Returns what a player's next move will compute."""
@@ -73,12 +80,30 @@ class LocalExecutor:
             yield
 
     def move(self, names: Sequence[Hashable], first: bool) -> Iterator[Sent]:
-        """Makes the moves that end at the same moment, and then yields what each has sent."""
-        for name, move in self._moves(names, first):
-            yield name, (*move.messages.items(), *move.more), move.requests
-            if self.on_delivery is not None:
-                for observer, rows in move.revealed:
-                    self.on_delivery(name, observer, rows)
+        """Makes the moves that end at the same moment, and yields what each has sent.
+
+        `moves_of` counts all of these moves from the start, so the caller may send messages while others still move.
+        """
+        if not names:
+            begin_move(0, 0)
+            return
+        for name in names:
+            self._moves[name] = 0 if first else self._moves[name] + 1
+        loop = None
+        if len(names) > 1 or self._each is not map:  # Single moves are the common case in asynchronous play.
+            loop = begin_move(self._moves[names[0]], len(names))
+        for start in range(0, len(names), self._together):
+            players = [self.nodes[name] for name in names[start : start + self._together]]
+            moves = self._move_group(players, None if self._of_families else loop)
+            if self._of_families and loop is not None:  # Their moves are so short that the group is timed as a whole.
+                loop.finish_with(players[-1].model, "training", len(players))
+                loop.finish_with(players[-1].model, "generating", len(players))
+            for player in players:
+                move = moves[player.name]
+                yield player.name, (*move.messages.items(), *move.more), move.requests
+                if self.on_delivery is not None:
+                    for observer, rows in move.revealed:
+                        self.on_delivery(player.name, observer, rows)
 
     def answer(self, requests: Iterable[tuple[Hashable, Hashable]]) -> Iterator[Sent]:
         """Yields the answers to pull requests."""
@@ -87,13 +112,17 @@ class LocalExecutor:
             if answer is not None:
                 yield neighbour, [(asker, answer)], ()
 
-    def deliver(self, deliveries: Iterable[Delivery]) -> None:
+    def deliver(self, deliveries: Sequence[Delivery]) -> None:
         """Lets players receive messages."""
-        for sender, receiver, message, in_transit in deliveries:
-            player = self.nodes[receiver]
-            player.receive(message, in_transit)
-            if self.on_delivery is None or _ignores(self.on_delivery, receiver):
+        nodes = self.nodes
+        for _, receiver, message, in_transit in _by_receiver(deliveries):
+            nodes[receiver].receive(message, in_transit)
+        if self.on_delivery is None:
+            return
+        for sender, receiver, message, _ in deliveries:
+            if _ignores(self.on_delivery, receiver):
                 continue
+            player = nodes[receiver]
             if (rows := player.exchanger.disclosed(player, message)) is not None:
                 self.on_delivery(sender, receiver, rows)
 
@@ -138,48 +167,52 @@ class LocalExecutor:
             player.load(saved)
         for player, log in zip(self.nodes.values(), state["heard"], strict=False):
             player.logged = log
+        self._moves.update({name: player.moves for name, player in self.nodes.items()})
 
     def restore_payload(self, sender: Hashable, state: Sequence[Any]) -> Message:
         """Restores a message in transit."""
         return Message.from_state(sender, state)
 
-    def _moves(self, names: Sequence[Hashable], first: bool) -> list[tuple[Hashable, Move]]:
-        if len(names) == 1 and self._each is map:  # This is the common case in asynchronous play.
-            player = self.nodes[names[0]]
-            self._learn(first, None, player)
-            return [self._publish(first, None, player)]
-        loop = begin_move(0 if first or not names else self.nodes[names[0]].moves + 1, len(names))
-        moves = []
-        for group in blocks_of(names, self._together):
-            players = [self.nodes[name] for name in group]
-            moves += self._move_group(players, first, None if self._of_families else loop)
-            if self._of_families:  # Their moves are so short that the group is timed as a whole.
-                loop.finish_with(players[-1].model, "training", len(players))
-                loop.finish_with(players[-1].model, "generating", len(players))
+    def _move_group(self, players: Sequence[Player], loop: PlayerLoop | None) -> dict[Hashable, Move]:
+        """Lets all players train before any of them generates rows, so that similar models can be batched."""
+        senders = players
+        if self._has_attackers:  # They come last: an attack may read its rows, which flushes all deferred calls.
+            senders = sorted(players, key=lambda player: player.spec.conduct is not None)
+        if self._each is map:
+            self._learn(players, loop)
+            return self._publish(senders, loop)
+        self._calls.flush()  # Other threads do not defer, so a model would train before answering requests.
+        list(self._each(lambda player: self._learn([player], loop), players))
+        moves: dict[Hashable, Move] = {}
+        for move in self._each(lambda player: self._publish([player], loop), senders):
+            moves |= move
         return moves
 
-    def _move_group(
-        self, players: Sequence[Player], first: bool, loop: PlayerLoop | None
-    ) -> list[tuple[Hashable, Move]]:
-        """Lets all players train before any of them generates rows, so that similar models can be batched."""
-        if self._each is not map:
-            self._calls.flush()  # Other threads do not defer, so a model would train before answering requests.
-        list(self._each(partial(self._learn, first, loop), players))
-        # Attackers come last: an attack may read its rows, which flushes all deferred calls.
-        honest_first = sorted(players, key=lambda player: player.spec.conduct is not None)
-        moves = dict(self._each(partial(self._publish, first, loop), honest_first))
-        return [(player.name, moves[player.name]) for player in players]
+    def _learn(self, players: Sequence[Player], loop: PlayerLoop | None) -> None:
+        finish = None if loop is None else partial(loop.finish, "training")
+        for player in players:
+            player.learn(self._moves[player.name])
+            if finish is not None:
+                when_done(player.model, finish)
 
-    def _learn(self, first: bool, loop: PlayerLoop | None, player: Player) -> None:
-        player.learn(0 if first else player.moves + 1)
-        if loop is not None:
-            loop.finish_with(player.model, "training")
+    def _publish(self, players: Sequence[Player], loop: PlayerLoop | None) -> dict[Hashable, Move]:
+        finish = None if loop is None else partial(loop.finish, "generating")
+        moves = {}
+        for player in players:
+            moves[player.name] = player.publish(self._moves[player.name])
+            if finish is not None:
+                when_done(player.model, finish)
+        return moves
 
-    def _publish(self, first: bool, loop: PlayerLoop | None, player: Player) -> tuple[Hashable, Move]:
-        move = player.publish(0 if first else player.moves + 1)
-        if loop is not None:
-            loop.finish_with(player.model, "generating")
-        return player.name, move
+
+def _by_receiver(deliveries: Sequence[Delivery]) -> Iterable[Delivery]:
+    """Orders many deliveries so that each receiver is loaded into the CPU cache once. Its messages keep their order."""
+    if len(deliveries) <= _CACHED_DELIVERIES:
+        return deliveries
+    groups = defaultdict[Hashable, list[Delivery]](list)
+    for delivery in deliveries:
+        groups[delivery[1]].append(delivery)
+    return chain.from_iterable(groups.values())
 
 
 def _ignores(callback: OnDelivery, receiver: Hashable) -> bool:

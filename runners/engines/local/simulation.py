@@ -132,21 +132,27 @@ class Simulation:
         self._world.counts.update(traffic.counts())
 
     def _move(self, names: Sequence[Hashable], *, first: bool) -> None:
+        world = self._world
+        time = self._clock
         for name, messages, requests in self._executor.move(names, first):
-            self._world.send(name, messages)
+            world.send(name, messages)
             if self._positions:
-                self._log_sending(name, len(messages) if name in self._fresh else bool(messages))
-            self._world.request(name, requests)
+                self._log_sending(name, len(messages) if name in self._fresh else bool(messages), time)
+            if requests:
+                world.request(name, requests)
 
     def _answer(self, requests: Sequence[tuple[Hashable, Hashable]]) -> None:
         for neighbour, messages, _ in self._executor.answer(requests):
             self._world.send(neighbour, messages, answer=True)
         for _, neighbour in requests if self._positions else ():
-            self._log_sending(neighbour, ANSWERED)
+            self._log_sending(neighbour, ANSWERED, self._clock)
 
-    def _log_sending(self, name: Hashable, pushed: int) -> None:
-        time = self._world.time * (self._unit or 1.0)
-        self._sendings.extend((self._positions[name], self._executor.moves_of(name), pushed, time))
+    def _log_sending(self, name: Hashable, pushed: int, time: float) -> None:
+        self._sendings.fromlist([self._positions[name], self._executor.moves_of(name), pushed, time])
+
+    @property
+    def _clock(self) -> float:
+        return self._world.time * (self._unit or 1.0)
 
     def _connect(self) -> None:
         """Updates the neighbours and weights of all players to the current graph."""
@@ -306,6 +312,10 @@ def world_of(game: Game, seed: int, timing: Timing, executor: Executor | None = 
     """Returns the scheduler of a game. Without an executor, it serves only to hold and to change a saved state."""
     network = timing.network
     server = server_of(game)
+    work_of = None
+    moves_differ = game.exchange is not None or network.example_time is not None  # See `_work_of`.
+    if timing.timed and executor is not None and moves_differ:
+        work_of = partial(_work_of, executor, network)
     return World(
         game.graph if server is None else [*game.graph, server],
         _possible_edges(game, network, timing.graphs),
@@ -316,7 +326,7 @@ def world_of(game: Game, seed: int, timing: Timing, executor: Executor | None = 
         timing.mode,
         timing.deadline,
         server=server,
-        work_of=partial(_work_of, executor, network) if timing.timed and executor is not None else None,
+        work_of=work_of,
     )
 
 

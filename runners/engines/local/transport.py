@@ -1,7 +1,7 @@
 """Decides whether and when messages and requests arrive."""
 
 import math
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, final
@@ -64,7 +64,8 @@ class Transport:
             rates = self._rates(network.uplink), self._rates(network.downlink)
             replaces = waiting is None or not waiting.needs_every_message
             self._shared = SharedLinks(queue, order, *rates, self._size, replaces=replaces)
-        self._paths = dict[Edge, _Path]()
+        self._paths = defaultdict[Hashable, dict[Hashable, _Path]](dict)  # by sender and receiver
+        self._common_delay = _common_delay(network) if waiting is None else None
         self.cut = set[Edge]()
 
     def _rates(self, given: float | Mapping[Hashable, float] | None) -> dict[Hashable, float]:
@@ -77,11 +78,15 @@ class Transport:
         fixed, bandwidth = (0.0, math.inf) if network.routes is None else network.routes.between(*edge)
         latency = self._latency_of(link.latency)
         bandwidth = min(bandwidth, link.bandwidth or math.inf)
-        path = self._paths[edge] = _Path(link, latency, fixed, bandwidth, self._wire(edge[0]))
+        path = _Path(link, latency, fixed, bandwidth, self._wire(edge[0]))
+        self._paths[edge[0]][edge[1]] = path
         return path
 
-    def send(self, *transfers: Transfer) -> None:
-        """Sends messages or requests."""
+    def send(self, transfers: Sequence[Transfer]) -> None:
+        """Sends the messages, or the requests, of one sender."""
+        if self._common_delay is not None and not self.cut:
+            self._dispatch_together(transfers, self._queue.time + self._common_delay)
+            return
         shared = self._shared
         if shared is None:
             self._dispatch(transfers, self._queue.time)
@@ -120,7 +125,7 @@ class Transport:
             sender = transfer.sender
             receiver = transfer.receiver
             is_request = transfer.message is None
-            path = self._paths.get((sender, receiver)) or self._new_path((sender, receiver))
+            path = self._paths[sender].get(receiver) or self._new_path((sender, receiver))
             link = path.link
             rng = path.rng
             left = max(self._size(transfer) / path.bandwidth - (now - started) * unit, 0.0) if self._sized else 0.0
@@ -141,6 +146,28 @@ class Transport:
                 if waiting is not None:
                     waiting.expect(sender if is_request else receiver, transfer.round)
                 self._queue.at(at, REQUEST if is_request else DELIVER).append(transfer)
+
+    def _dispatch_together(self, transfers: Sequence[Transfer], at: float) -> None:
+        """Has the effect of `_dispatch` on transfers of one sender, if all that are not lost arrive at one time."""
+        if not transfers:
+            return
+        sender = transfers[0].sender
+        link = self._network.link
+        loss = link.loss
+        paths = self._paths[sender]
+        draws = self._wire(sender).random(len(transfers)).tolist() if loss else [0.0] * len(transfers)
+        arriving = []
+        for k, transfer in enumerate(transfers):
+            if draws[k] < loss:
+                self._counts["lost"] += 1
+                continue
+            path = paths.get(transfer.receiver) or self._new_path((sender, transfer.receiver))
+            path.turn += 1
+            if link.ordered:
+                path.last_arrival = at
+            arriving.append(transfer)
+        if arriving:
+            self._queue.at(at, REQUEST if arriving[0].message is None else DELIVER).extend(arriving)
 
     def arrivals(self, transfers: list[Transfer], *, requests: bool) -> list[Transfer]:
         """Marks the transfers that are due now as finished, and returns the transfers that were not lost."""
@@ -164,7 +191,7 @@ class Transport:
         The state does not include the transfers that are in the event queue.
         """
         order = self._order
-        paths = sorted((order[a], order[b], path) for (a, b), path in self._paths.items())
+        paths = sorted((order[a], order[b], path) for a, own in self._paths.items() for b, path in own.items())
         return {
             "cut": sorted([order[a], order[b]] for a, b in self.cut),
             "link_turn": [[a, b, path.turn] for a, b, path in paths if path.turn],
@@ -176,15 +203,27 @@ class Transport:
         """Restores the state of the transport from the result of `state()`."""
         names = list(self._order)
         self.cut = {(names[a], names[b]) for a, b in state["cut"]}
-        self._paths = {}
+        self._paths.clear()
         arrivals = {(a, b): at for a, b, at in state["last_arrival"]}
         turns = {(a, b): turn for a, b, turn in state["link_turn"]}
         for a, b in turns | arrivals:
             path = self._new_path((names[a], names[b]))
             path.turn = turns.get((a, b), 0)
             path.last_arrival = arrivals.get((a, b), 0.0)
+        latest = max(arrivals.values(), default=0.0)
+        if self._common_delay is not None and latest > self._queue.time + self._common_delay:
+            self._common_delay = None  # After a fork from a slower network, messages wait for earlier ones.
         if self._shared is not None:
             self._shared.load(state["shared"], names, payload)
+
+
+def _common_delay(network: Network) -> float | None:
+    """Returns the time that every transfer takes, in mean compute times, or None if the network has no such time."""
+    link = network.link
+    obstacles = network.links, network.routes, network.partitions, network.has_bandwidth, link.duplication
+    if any(obstacles) or link.latency.kind != "constant":
+        return None
+    return link.latency.mean / network.compute.average
 
 
 @dataclass(eq=False, slots=True)

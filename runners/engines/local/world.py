@@ -224,14 +224,12 @@ class World:
 
     def _end_moves(self, scheduled: Iterable[tuple[Hashable, int]]) -> list[Hashable]:
         """Ends the moves that no absence has cancelled, and returns their players."""
-        movers = []
-        for player, epoch in scheduled:
-            if epoch != self._epoch[player]:
-                continue
-            movers.append(player)
-            if self._waiting is None:
-                self._begin_move(player)
-            else:
+        epochs = self._epoch
+        movers = [player for player, epoch in scheduled if epoch == epochs[player]]
+        if self._waiting is None:
+            self._schedule_moves(movers)
+        else:
+            for player in movers:
                 self._waiting.finish(player)
         return movers
 
@@ -258,9 +256,7 @@ class World:
             yield self._delivery(self._not_missed(DELIVER, held))
         if isinstance(waiting, GlobalBarrier) and self._graphs is not None:  # Its graphs change from round to round.
             yield from self._change_graphs_until(self._graphs, waiting)
-        for player in players:
-            if player in waiting.computing:
-                self._begin_move(player)
+        self._schedule_moves([player for player in players if player in waiting.computing])
 
     def _change_graphs_until(self, graphs: GraphSequence, barrier: GlobalBarrier) -> Iterator[Event]:
         """Applies the changes of the graph that are due in the current round."""
@@ -301,19 +297,19 @@ class World:
             )
             return
         moves_of = self._moves_of
+        if waiting is None:
+            self._transport.send([Transfer(sender, to, message, moves_of(to)) for to, message in messages])
+            return
         transfers = []
         for receiver, message in messages:
             if self._away and self._skips(receiver):
                 continue
-            sent = moves_of(receiver)
-            round_ = 0
-            if waiting is not None:
-                sent += self.has_read(receiver)
-                round_ = waiting.round_of[receiver if answer else sender]
-                if sender == self._server and isinstance(waiting, GlobalBarrier):
-                    round_ = waiting.awaited
+            sent = moves_of(receiver) + self.has_read(receiver)
+            round_ = waiting.round_of[receiver if answer else sender]
+            if sender == self._server and isinstance(waiting, GlobalBarrier):
+                round_ = waiting.awaited
             transfers.append(Transfer(sender, receiver, message, sent, round_))
-        self._transport.send(*transfers)
+        self._transport.send(transfers)
 
     def request(self, asker: Hashable, neighbours: Sequence[Hashable]) -> None:
         """Schedules the delivery of pull requests."""
@@ -331,7 +327,7 @@ class World:
         round_ = 0 if self._waiting is None else self._waiting.round_of[asker]
         for neighbour in neighbours:
             if not self._skips(neighbour):
-                self._transport.send(Transfer(asker, neighbour, None, 0, round_))
+                self._transport.send([Transfer(asker, neighbour, None, 0, round_)])
 
     def _skips(self, receiver: Hashable) -> bool:
         """Returns whether a transfer to this receiver is skipped, and if so counts the transfer as missed.
@@ -370,19 +366,31 @@ class World:
             for player in players:
                 self._waiting.join(player)
         yield "open", new
-        for player in players if self._waiting is None else ():
-            self._begin_move(player)
+        if self._waiting is None:
+            self._schedule_moves(players)
 
-    def _begin_move(self, player: Hashable) -> None:
+    def _schedule_moves(self, players: Iterable[Hashable]) -> None:
+        """Begins a move of each player, and schedules its end."""
         now = self._queue.time
         unit = self._unit
-        takes = 1.0
-        if self._network.compute.kind != "constant":  # A constant time needs no random stream.
-            takes = self._compute(player, player, now * unit, self._pace(player), self._turn[player]) / unit
-        if self._work_of is not None:
-            takes *= self._work_of(player)
-        self._turn[player] += 1
-        self._queue.at(now + takes / self._network.speed.get(player, 1.0), MOVE).append((player, self._epoch[player]))
+        is_constant = self._network.compute.kind == "constant"  # A constant time needs no random stream.
+        speeds = self._network.speed
+        last_end = None
+        ending: list[tuple[Hashable, int]] = []
+        for player in players:
+            takes = 1.0
+            if not is_constant:
+                takes = self._compute(player, player, now * unit, self._pace(player), self._turn[player]) / unit
+            if self._work_of is not None:
+                takes *= self._work_of(player)
+            if speeds:
+                takes /= speeds.get(player, 1.0)
+            self._turn[player] += 1
+            end = now + takes
+            if end != last_end:
+                last_end = end
+                ending = self._queue.at(end, MOVE)
+            ending.append((player, self._epoch[player]))
 
     def _go(self, player: Hashable, why: str) -> None:
         self._away.setdefault(player, set()).add(why)

@@ -29,7 +29,7 @@ FAULTS = {
     ],
     ("games/theory/equilibrium.py", "games/theory/test_equilibrium.py agents/exchange/rows/test_listening.py"): [
         ("np.eye(len(anchored)) - self.listening", "np.eye(len(anchored)) - self.listening.T"),
-        ("response += self.listening @ mu", "response -= self.listening @ mu"),
+        ("response += self._anchored", "response -= self._anchored"),
         ("kl(self.best_response(mu), mu)", "kl(mu, self.best_response(mu))"),
         ("regrets(game, state).max()", "regrets(game, state).mean()"),
         ("noise * np.outer(own, own)", "noise * own"),
@@ -75,11 +75,12 @@ FAULTS = {
         "runners/engines/local/world.py",
         "runners/engines/local/test_virtual.py runners/engines/local/test_asynchrony.py",
     ): [
-        ("takes / self._network.speed", "takes * self._network.speed"),
+        ("takes /= speeds", "takes *= speeds"),
     ],
     (
         "runners/engines/local/transport.py",
-        "runners/engines/local/test_virtual.py runners/engines/local/test_asynchrony.py",
+        "runners/engines/local/test_virtual.py runners/engines/local/test_asynchrony.py "
+        "runners/engines/local/test_batched_delivery.py",
     ): [
         ("rng.random() < link.loss", "rng.random() > link.loss"),
         ("+ path.fixed + left) / unit", "+ path.fixed + left)"),

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from ...games.model_traits import is_accelerator
 from ..engines.cluster.deployment import Deployment
-from ..engines.cluster.gpu_use import needs_gpu
+from ..engines.cluster.gpus.gpu_use import needs_gpu
 from ..engines.cluster.session import may_have_gpus, ray_session
 from .engine_settings import engine_uses
 from .experiment import Experiment, with_keys

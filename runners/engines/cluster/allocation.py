@@ -19,8 +19,8 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from ....topology._support.machine_limits import usable_cpus
-from .amd_gpus import hip_variables
 from .errors import StartError
+from .gpus.amd_gpus import hip_variables
 from .ray_internals import ADDRESS_OPTION, warnings_of_ray
 from .session import STARTS, limited_memory, loopback, nodes, own_handlers, start_head, start_reaper, why_not
 

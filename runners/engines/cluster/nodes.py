@@ -12,7 +12,7 @@ RESOLUTION = 1e-4
 """The smallest amount of a resource that Ray distinguishes."""
 
 SHARED_GPU = RESOLUTION
-"""The amount of GPU that a process requests in order to share a GPU with any number of others; see `visible_gpus`."""
+"""The amount of GPU that a process requests in order to share a GPU with any number of others; see `gpus`."""
 
 PROCESSES_PER_GPU = 8
 """The most processes that share a GPU by default. Each needs about 0.5 GB of its memory, and seconds to start."""

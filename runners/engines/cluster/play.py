@@ -42,7 +42,7 @@ from .driver.actors import ActorPool
 from .driver.layout import Layout
 from .driver.rounds import SynchronousPlay
 from .driver.supervisor import Supervisor
-from .gpu_use import gpu_devices, gpu_notes, provide_gpu, require_numbered_gpus, with_needed_gpus, with_shared_gpus
+from .gpus.gpu_use import gpu_devices, gpu_notes, provide_gpu, require_numbered_gpus, with_needed_gpus, with_shared_gpus
 from .idle import IdleActors, end_idle_actors
 from .nodes import SHARED_GPU, Node, Request, StartEstimate
 from .placement import find_shortage

@@ -25,11 +25,11 @@ from ....topology._support.permissions import make_private
 from ....topology._support.phrases import on_one_line
 from ....topology._support.user_code.pickling import extend_cloudpickle
 from . import launcher, ray_internals, reaper
-from .amd_gpus import hip_variables
 from .capacity import wait_limit
 from .cluster_state import survey
 from .deployment import Deployment
 from .errors import LoopbackError, StartError
+from .gpus.amd_gpus import hip_variables
 from .idle import end_idle_actors
 from .nodes import Node, Request
 from .provisioning import provide

@@ -9,7 +9,7 @@ from typing import Any
 
 from ....topology._support.ignored import warn_ignored
 from ...engines.cluster.deployment import Deployment
-from ...engines.cluster.gpu_use import (
+from ...engines.cluster.gpus.gpu_use import (
     can_use_gpu,
     highest_number,
     needs_gpu,

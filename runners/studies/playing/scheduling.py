@@ -17,10 +17,10 @@ from ....topology._support.phrases import error_text
 from ....topology._support.user_code.pickling import extend_cloudpickle, why_not_pickled
 from ...engines.cluster.cluster_state import survey
 from ...engines.cluster.deployment import Deployment
+from ...engines.cluster.gpus.visible_gpus import select_all_gpus, select_one_gpu
 from ...engines.cluster.nodes import Node, Request, gpu_places
 from ...engines.cluster.placement import find_shortage
 from ...engines.cluster.session import is_connected, nodes_to_start, ray_session
-from ...engines.cluster.visible_gpus import select_all_gpus, select_one_gpu
 from ..columns.trial_results import Result
 from ..definition.study_file import StudyError
 from ..log import warn

@@ -17,7 +17,7 @@ from nashgossip.games import PlayerSpec, Space, Variable  # noqa: E402
 from nashgossip.runners import load_experiment, read_run, run_experiment  # noqa: E402
 from nashgossip.runners.audits.audit import audit_run  # noqa: E402
 from nashgossip.runners.engines.cluster.deployment import Deployment, Resources  # noqa: E402
-from nashgossip.runners.engines.cluster.gpu_use import gpu_devices, gpu_notes, with_shared_gpus  # noqa: E402
+from nashgossip.runners.engines.cluster.gpus.gpu_use import gpu_devices, gpu_notes, with_shared_gpus  # noqa: E402
 from nashgossip.runners.engines.cluster.nodes import Node  # noqa: E402
 from nashgossip.runners.experiments.building import build_game  # noqa: E402
 from nashgossip.runners.experiments.files.loading import experiment_of  # noqa: E402

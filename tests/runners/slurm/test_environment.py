@@ -9,8 +9,8 @@ import pytest
 from ray._private.accelerators.amd_gpu import AMDGPUAcceleratorManager
 
 from nashgossip.runners.engines.cluster.allocation import _step_variables
-from nashgossip.runners.engines.cluster.amd_gpus import hip_variables
 from nashgossip.runners.engines.cluster.errors import StartError
+from nashgossip.runners.engines.cluster.gpus.amd_gpus import hip_variables
 from nashgossip.runners.slurm import job
 from nashgossip.runners.slurm.job import head_address
 from nashgossip.runners.slurm.notice import seconds_to_save

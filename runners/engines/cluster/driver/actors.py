@@ -38,11 +38,11 @@ from ....storage.checkpoints import CheckpointError
 from ..capacity import equal_share, start_limit
 from ..cluster_state import survey
 from ..errors import CHECK_CLUSTER, StartError, StoreError, named
-from ..gpu_use import gpu_devices, highest_number
+from ..gpus.gpu_use import gpu_devices, highest_number
+from ..gpus.visible_gpus import after_selecting, select_all_gpus, select_one_gpu
 from ..nodes import RESOLUTION, Request
 from ..provisioning import turn_to_start
 from ..ray_internals import reference_as_bytes
-from ..visible_gpus import after_selecting, select_all_gpus, select_one_gpu
 from .layout import Layout
 from .watchdog import PULSE_GROUP, Watchdog
 

@@ -15,7 +15,7 @@ import nashgossip as ng
 from nashgossip.runners import run_experiment, study
 from nashgossip.runners.engines.cluster.deployment import Deployment, Resources
 from nashgossip.runners.engines.cluster.errors import ShortageError
-from nashgossip.runners.engines.cluster.gpu_use import with_shared_gpus
+from nashgossip.runners.engines.cluster.gpus.gpu_use import with_shared_gpus
 from nashgossip.runners.engines.cluster.idle import end_idle_actors
 from nashgossip.runners.engines.cluster.nodes import PROCESSES_PER_GPU, Node
 

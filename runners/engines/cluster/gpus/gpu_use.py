@@ -4,13 +4,13 @@ import math
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import replace
 
-from ....games import Game, PlayerSpec
-from ....games.model_traits import ModelFactory
-from .deployment import Deployment
-from .errors import ShortageError, named
-from .nodes import SHARED_GPU, Node, Request
-from .placement import find_shortage, left_after
-from .provisioning import provide
+from .....games import Game, PlayerSpec
+from .....games.model_traits import ModelFactory
+from ..deployment import Deployment
+from ..errors import ShortageError, named
+from ..nodes import SHARED_GPU, Node, Request
+from ..placement import find_shortage, left_after
+from ..provisioning import provide
 
 type Devices = Mapping[Hashable, set[str]]
 """The options `device` of each player's models. Only players that can use a GPU are included."""

@@ -11,7 +11,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from . import ray_internals
+from .. import ray_internals
 
 _RESERVED = 0.05
 """The amount of a node's GPUs in use above which some of them count as reserved. It equals 500 sharing workers."""

@@ -1,8 +1,9 @@
 """Describes a player's model after each move by the mean features of the rows that it generates."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
 from functools import cached_property, partial
-from typing import Any, NamedTuple, final
+from typing import Any, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -10,6 +11,7 @@ from numpy.typing import NDArray
 from ...games import PlayerSpec
 from ...games.checks.balancing import balanced_classes
 from ...games.embedding.features import FEATURES, Embedding, FeatureMap
+from ...games.families.base import Array
 from ...games.model_hooks import (
     CountsSteps,
     DrawsMessages,
@@ -21,28 +23,23 @@ from ...games.model_hooks import (
 )
 from ...games.model_traits import tags_of
 from ...topology._support.extras import is_instance
+from ...topology._support.values.mappings import by_key
 from ..deferred_calls import when_done
 from ..models.protocol import GenerativeModel, ModelError, State, limited_threads
 from ..models.sampling import MessageNoise
 from ..sender import Generated
 
-
-class _Sample(NamedTuple):
-    """The rows that a model generated after a move, with what the model declared about their noise at that time."""
-
-    move: int
-    messages: Sequence[Generated]
-    message_noise: MessageNoise | None
-    fit_noise: float
-    is_gradual: bool
+_SMALL_BYTES = 2**14
+"""The largest size of a message whose features cost less than the NumPy calls that compute them alone."""
 
 
 @final
 class Embedder:
     """Keeps the `Embedding` of a player's model. It reads generated rows alone, and draws from no stream of play.
 
-    While moves outnumber records, it only keeps the rows of the last move, and computes their features when they are
-    read. The model is called in the move in either case, so the records have no effect on the play.
+    If a message is small, or while moves outnumber records, it only keeps the rows of the last move, and computes their
+    features when they are read; see `embed_together`. The model is called in the move in either case, so the records
+    have no effect on the play.
     """
 
     def __init__(self, features: FeatureMap, model: GenerativeModel, spec: PlayerSpec) -> None:
@@ -51,8 +48,9 @@ class Embedder:
         self._has_known_noise = _has_known_noise(model, spec)
         self.rows_were_changed = False  # `Gossip.send` has changed the rows of this move, and may have repeated some.
         self._has_short_moves = implements(model, CountsSteps) and is_short_move(model._steps_per_move)
-        self._first: NDArray[np.float32] | None = None
-        self._newest: NDArray[np.float32] | _Sample | None = None
+        self._draws_messages = implements(type(model), DrawsMessages)
+        self._first: _Result | None = None
+        self._newest: _Result | None = None
         self._was_read = False
         self._read_in_a_row = 0  # The number of successive moves whose embeddings were read.
 
@@ -60,8 +58,7 @@ class Embedder:
     def newest(self) -> NDArray[np.float32] | None:
         """The packed embedding, or None until the model has generated rows. Another thread may read it."""
         self._was_read = True
-        newest = self._newest
-        return self._embedding(newest).packed() if isinstance(newest, _Sample) else newest
+        return self._values(self._newest)
 
     @property
     def _draws(self) -> int:
@@ -74,57 +71,58 @@ class Embedder:
 
     def state(self) -> State:
         """Returns the embeddings, for a checkpoint."""
-        return {"first": self._first, "newest": self.newest}
+        return {"first": self._first_mean(), "newest": self.newest}
 
     def load(self, state: State) -> None:
         """Restores a result of `state()`, or an empty dictionary."""
-        self._first = state.get("first")
-        self._newest = state.get("newest")
+        first = state.get("first")
+        newest = state.get("newest")
+        self._first = None if first is None else _Result(first)
+        self._newest = None if newest is None else _Result(newest)
 
     def _take(self, move: int, sent: Sequence[Generated], generate: Callable[[int], Generated]) -> None:
-        if any(rows.promise is not None for rows, _ in sent):  # The model failed, which the engine reports.
-            return
+        for rows, _ in sent:
+            if rows.promise is not None:  # The model failed, which the engine reports.
+                return
         messages = list(sent)
         try:
             while len(messages) < self._draws:
                 with limited_threads(1):
                     messages.append(generate(len(messages)))
         except ModelError:  # Play does not need these rows. The run reports that it has no distance.
-            self._newest = Embedding(np.full(FEATURES, np.nan), 0.0, 1.0, move, False).packed()
+            self._newest = _Result(Embedding(np.full(FEATURES, np.nan), 0.0, 1.0, move, False).packed())
             return
+        rows = messages[0][0]
         message_noise = None
-        if len(messages) == 1 and implements(type(self._model), DrawsMessages):
-            message_noise = self._model._message_noise(len(messages[0][0]))
+        first = None
+        if len(messages) == 1 and self._draws_messages:
+            message_noise = self._model._message_noise(len(rows))
+            first = self._first_mean()
         fit_noise = self._model._fit_noise if implements(self._model, FitsSubsample) else 0.0
         is_gradual = self._is_gradual or (move > 0 and self._has_short_moves)  # The first fit has its own length.
-        sample = _Sample(move, messages, message_noise, fit_noise, is_gradual)
+        result = _Result(_Sample(move, messages, message_noise, first, fit_noise, is_gradual))
 
-        # If each move is recorded, the work is done here, so that it does not block the event loop of an actor.
+        # If each move is recorded, large messages are embedded here, so that they do not block an actor's event loop.
         self._read_in_a_row = self._read_in_a_row + 1 if self._was_read else 0
         self._was_read = False
-        if move > 0 and self._read_in_a_row < 2:
-            self._newest = sample
-            return
-        embedding = self._embedding(sample)
+        if (move == 0 or self._read_in_a_row >= 2) and rows.nbytes > _SMALL_BYTES:
+            _compute(self._features, [result])
         if move == 0:
-            self._first = embedding.mean.astype(np.float32)
-        self._newest = embedding.packed()
+            self._first = result
+        self._newest = result
 
-    @limited_threads(1)  # The rounding must not depend on the engine.
-    def _embedding(self, sample: _Sample) -> Embedding:
-        rows, weights = sample.messages[0]
-        mean, variance, freedom = self._features.of_message(rows, weights)
-        if len(sample.messages) > 1:
-            repeated = self._features.of_message(*sample.messages[1])[0]
-            variance = ((mean - repeated) ** 2).mean() / 2
-        elif sample.message_noise is not None:
-            factor, own = sample.message_noise
-            if self._first is not None and own < 1:  # A fixed share removes the variance between own and other rows.
-                variance -= own / (1 - own) * ((mean - self._first) ** 2).mean() / len(rows)
-            variance = factor * max(variance, 0.0)
-        # This noise is new in each move, so it is no error of the model.
-        variance += sample.fit_noise * max(1 - float(mean @ mean) / FEATURES, 0.0)
-        return Embedding(mean, variance, freedom, sample.move, sample.is_gradual)
+    def _first_mean(self) -> NDArray[np.float32] | None:
+        """Returns the mean features after the training on the private rows alone, if there was any."""
+        values = self._values(self._first)
+        return None if values is None else values[:FEATURES]
+
+    def _values(self, result: _Result | None) -> NDArray[np.float32] | None:
+        if result is None:
+            return None
+        if isinstance(result.content, _Sample):
+            _compute(self._features, [result])
+        assert isinstance(result.content, np.ndarray)
+        return result.content
 
     @cached_property
     def _is_gradual(self) -> bool:
@@ -134,6 +132,74 @@ class Embedder:
             return False
         parts = [self._model, *getattr(self._model, "__dict__", {}).values()]
         return any(_is_trainable(part) or tags_of(type(part)).privacy == "steps" for part in parts)
+
+
+def embed_together(embedders: Iterable[Embedder | None]) -> None:
+    """Computes the embeddings that `Embedder.newest` would compute one at a time. No bit of them changes."""
+    pending = []
+    for embedder in embedders:
+        if embedder is not None and embedder._newest is not None:
+            pending.append((embedder._features, embedder._newest))
+    for features, results in by_key(pending).items():
+        _compute(features, results)
+
+
+@dataclass(eq=False, slots=True)
+class _Sample:
+    """The rows that a model generated after a move, with what the model declared about their noise at that time.
+
+    `first` holds the mean features of the model's first rows, which only `message_noise` needs.
+    """
+
+    move: int
+    messages: Sequence[Generated]
+    message_noise: MessageNoise | None
+    first: NDArray[np.float32] | None
+    fit_noise: float
+    is_gradual: bool
+
+
+@dataclass(eq=False, slots=True)
+class _Result:
+    """Holds a sample until its packed embedding replaces it. Two threads that compute it at once get the same value."""
+
+    content: _Sample | NDArray[np.float32]
+
+
+def _compute(features: FeatureMap, results: Sequence[_Result]) -> None:
+    """Replaces the samples among some results by their packed embeddings."""
+    samples = {result: content for result in results if isinstance(content := result.content, _Sample)}
+    if not samples:
+        return
+    with limited_threads(1):  # The rounding must not depend on the engine.
+        packed = _embeddings(features, list(samples.values())).packed()
+    for result, values in zip(samples, packed, strict=True):
+        result.content = values.copy()  # A view would keep the values of all players in memory.
+
+
+def _embeddings(features: FeatureMap, samples: Sequence[_Sample]) -> Embedding:
+    means, variances, freedoms = features.of_messages([sample.messages[0] for sample in samples])
+    repeated = [k for k, sample in enumerate(samples) if len(sample.messages) > 1]
+    if repeated:
+        second_means, _, _ = features.of_messages([samples[k].messages[1] for k in repeated])
+        variances[repeated] = ((means[repeated] - second_means) ** 2).mean(axis=1) / 2
+    for k, sample in enumerate(samples):
+        if sample.message_noise is not None:
+            variances[k] = _of_dependent_rows(sample, sample.message_noise, means[k], variances[k])
+    # This noise is new in each move, so it is no error of the model.
+    fit_noises = np.array([sample.fit_noise for sample in samples])
+    variances += fit_noises * np.maximum(1 - np.vecdot(means, means) / FEATURES, 0.0)
+    moves = [sample.move for sample in samples]
+    return Embedding(means, variances, freedoms, moves, [sample.is_gradual for sample in samples])
+
+
+def _of_dependent_rows(sample: _Sample, noise: MessageNoise, mean: Array, variance: float) -> float:
+    """Corrects the `variance` that the `mean` features of a sample would have if its rows were independent."""
+    factor, own = noise
+    if sample.first is not None and own < 1:  # A fixed share removes the variance between own and other rows.
+        rows, _ = sample.messages[0]
+        variance -= own / (1 - own) * ((mean - sample.first) ** 2).mean() / len(rows)
+    return factor * max(variance, 0.0)
 
 
 def _has_known_noise(model: GenerativeModel, spec: PlayerSpec) -> bool:

@@ -14,6 +14,7 @@ alone, from a random stream of its own. That changes no message if the model dra
 
 import math
 import zlib
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
@@ -48,6 +49,9 @@ _HASH_FACTOR = np.uint64(0x9E3779B97F4A7C15)
 _BLOCK = 1024
 """The number of rows whose features are held in memory at once."""
 
+_STACKED_ROWS = 384
+"""The most rows of several messages that are computed together. Their features still fit into the processor's cache."""
+
 _DONORS = 1000
 """The largest number of rows among which the nearest neighbour of an incomplete row is searched."""
 
@@ -73,8 +77,8 @@ class Embedding(NamedTuple):
     gradual: Any
 
     def packed(self) -> NDArray[np.float32]:
-        """Returns the fields of one player as one array, `[FEATURES + 4]`."""
-        return np.concatenate([self.mean, self[1:]], dtype=np.float32)
+        """Returns the fields of each player as one array, `[FEATURES + 4]` or `[N, FEATURES + 4]`."""
+        return np.concatenate([self.mean, np.stack(self[1:], axis=-1)], axis=-1, dtype=np.float32)
 
     @staticmethod
     def unpacked(arrays: NDArray[Any]) -> Embedding:
@@ -115,17 +119,22 @@ class FeatureMap:
 
     def __call__(self, rows: Batch) -> NDArray[np.float32]:
         """Returns the features of each row, `[n, FEATURES]`. Of a missing value, only its indicator counts."""
-        features = np.zeros((len(rows), FEATURES), np.float32)
+        return self._of_rows(rows, 1)
+
+    def _of_rows(self, rows: Batch, messages: int) -> NDArray[np.float32]:
+        """Returns the features of the rows of equally long, concatenated messages, `[n, FEATURES]`."""
         if len(self._texts) < len(self.space.names):
-            angles = self._angles(rows)
-            np.concatenate([np.cos(angles), np.sin(angles)], axis=1, out=features)
+            angles = self._angles(rows, messages=messages)
+            features = np.concatenate([np.cos(angles), np.sin(angles)], axis=1)
             features *= math.sqrt(2 * (1 - sum(map(self._share, self._texts))))
+        else:
+            features = np.zeros((len(rows), FEATURES), np.float32)
         for text in self._texts:
             if text.name in rows.space:
                 features += hashed_trigrams(text, rows) * (np.sqrt(self._share(text)) / self.scales[text.name])
         return features
 
-    def _angles(self, rows: Batch, without: str | None = None) -> NDArray[np.float32]:
+    def _angles(self, rows: Batch, without: str | None = None, messages: int = 1) -> NDArray[np.float32]:
         """Returns ωᵀx of all variables but texts and `without`, `[n, FEATURES / 2]`."""
         angles = np.zeros((len(rows), _FREQUENCIES), np.float32)
         numbers = []
@@ -147,7 +156,9 @@ class FeatureMap:
             standardised = np.concatenate(numbers, axis=1)
             if not np.abs(standardised).max() < _PERIOD:
                 standardised = np.fmod(np.nan_to_num(standardised), _PERIOD)
-            angles += standardised.astype(np.float32) @ np.concatenate(frequencies)
+            # Each message has its own product, because the rounding of a product depends on its number of rows.
+            by_message = standardised.astype(np.float32).reshape(messages, -1, standardised.shape[1])
+            angles += (by_message @ np.concatenate(frequencies)).reshape(angles.shape)
         return angles
 
     def mean(self, parts: Sequence[Batch]) -> Array:
@@ -187,26 +198,61 @@ class FeatureMap:
 
         The freedom is estimated from a few evenly spaced rows, and errs on the low side.
         """
-        total = np.zeros(FEATURES)
-        variance = 0.0
-        step = max(1, len(rows) // _CORRELATED_ROWS)
+        parts = [(rows, 1.0)] if weights is None else weights.split(rows)
+        means, variances, freedoms = self._statistics(parts, len(rows), 1)
+        return means[0], variances[0], freedoms[0]
+
+    def of_messages(self, messages: Sequence[tuple[Batch, ClassWeights | None]]) -> tuple[Array, Array, Array]:
+        """Returns `of_message` of N messages, to the bit, as arrays `[N, FEATURES]`, `[N]` and `[N]`."""
+        means = np.empty((len(messages), FEATURES))
+        variances = np.empty(len(messages))
+        freedoms = np.empty(len(messages))
+        alike = defaultdict[tuple[int, int], list[int]](list)
+        space = None
+        spaces: dict[Space, int] = {}
+        number = 0
+        for k, (rows, weights) in enumerate(messages):
+            if weights is None and 0 < len(rows) <= _STACKED_ROWS // 2:
+                if rows.space is not space:  # Hashing a space is slow, and most players share one.
+                    space = rows.space
+                    number = spaces.setdefault(space, len(spaces))
+                alike[number, len(rows)].append(k)
+            else:
+                means[k], variances[k], freedoms[k] = self.of_message(rows, weights)
+        for (_, length), positions in alike.items():
+            most = _STACKED_ROWS // length
+            for start in range(0, len(positions), most):
+                chosen = positions[start : start + most]
+                rows = Batch.concatenate([messages[k][0] for k in chosen])
+                statistics = self._statistics([(rows, 1.0)], length, len(chosen))
+                means[chosen], variances[chosen], freedoms[chosen] = statistics
+        return means, variances, freedoms
+
+    def _statistics(self, parts: Sequence[tuple[Batch, float]], length: int, count: int) -> tuple[Array, Array, Array]:
+        """Returns the result of `of_messages` for `count` messages of `length` rows.
+
+        Arguments:
+            parts: the rows of each class and its share. Several messages are concatenated, and fit into one block.
+        """
+        totals = np.zeros((count, FEATURES))
+        variances = np.zeros(count)
+        step = max(1, length // _CORRELATED_ROWS)
         spaced = []
         position = 0
-        for part, share in [(rows, 1.0)] if weights is None else weights.split(rows):
-            mean = np.zeros(FEATURES)
-            square = 0.0
+        for part, share in parts:
+            size = len(part) // count
+            means = np.zeros((count, FEATURES))
+            squares = np.zeros(count)
             for block in part._blocks(_BLOCK):
-                features = self(block).astype(np.float64)
-                mean += features.sum(axis=0) / len(part)
-                square += np.vdot(features, features) / len(part)
-                spaced.append(features[-position % step :: step].copy())  # A view would keep the block in memory.
-                position += len(block)
-            total += share * mean
-            variance += share**2 * max(float(square - mean @ mean), 0.0) / (FEATURES * max(len(part) - 1, 1))
-        centred = np.concatenate(spaced)
-        centred -= centred.mean(axis=0)
-        gram = centred @ centred.T
-        return total, variance, gram.trace() ** 2 / np.vdot(gram, gram) if gram.any() else 1.0
+                features = self._of_rows(block, count).astype(np.float64).reshape(count, -1, FEATURES)
+                means += features.sum(axis=1) / size
+                squares += _squared_norms(features) / size
+                # A strided view would keep the block in memory.
+                spaced.append(np.ascontiguousarray(features[:, -position % step :: step]))
+                position += features.shape[1]
+            totals += share * means
+            variances += share**2 * np.maximum(squares - _squared_norms(means), 0.0) / (FEATURES * max(size - 1, 1))
+        return totals, variances, _freedoms(spaced[0] if len(spaced) == 1 else np.concatenate(spaced, axis=1))
 
     @cached_property
     def _texts(self) -> list[Variable]:
@@ -233,6 +279,22 @@ class FeatureMap:
         if self.label not in self.space or count * _LABEL_SHARE <= 1:
             return 1 / count
         return _LABEL_SHARE if variable.name == self.label else (1 - _LABEL_SHARE) / (count - 1)
+
+
+def _squared_norms(arrays: Array) -> Array:
+    """Returns the sum of the squares in each of N arrays, `[N]`."""
+    flat = arrays.reshape(len(arrays), -1)
+    return np.asarray(np.vecdot(flat, flat))
+
+
+def _freedoms(features: Array) -> Array:
+    """Returns (tr V)² / tr V² for the covariance V of each message's features, `[N, n, FEATURES]`. It centres them."""
+    features -= features.mean(axis=1, keepdims=True)
+    grams = features @ features.mT
+    squares = _squared_norms(grams)
+    freedoms = np.ones(len(features))
+    np.divide(np.linalg.trace(grams) ** 2, squares, out=freedoms, where=squares != 0)
+    return freedoms
 
 
 def hashed_trigrams(variable: Variable, rows: Batch) -> Array:

@@ -1,7 +1,7 @@
 """The snapshots of many players, stored by column."""
 
 import math
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields
 from functools import cached_property
 from itertools import chain
@@ -11,6 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology._support.values.mappings import by_key
+from ..exchange.embedder import embed_together
 from ..exchange.rows.move_log import log_as_array
 from ..mailbox import Mailbox
 from ..models.protocol import Array
@@ -76,8 +77,11 @@ class ViewTable(Sequence[PlayerView]):
         )
 
     @staticmethod
-    def of_players(players: Sequence[Player], moving: Iterable[bool]) -> ViewTable:
+    def of_players(
+        players: Sequence[Player], moving: Iterable[bool], mean: Callable[[Player], Array | None] = current_mean
+    ) -> ViewTable:
         """Returns the table of `view_player` for players that no other thread moves, without creating the views."""
+        embed_together(player.embedder for player in players)
         n, mailboxes = len(players), [player.mailbox for player in players]
         moves = np.array([player.moves for player in players], np.int64)
         now = (moves + np.fromiter(moving, bool)).tolist()
@@ -86,7 +90,7 @@ class ViewTable(Sequence[PlayerView]):
         declared = {one.name: np.maximum(counts.pop(one.name, 0), np.zeros(n, np.int64)) for one in COUNTERS}
         return ViewTable(
             moves=moves,
-            mean=Ragged.of(list(map(current_mean, players))),
+            mean=Ragged.of(list(map(mean, players))),
             received=declared | counts,
             rejected=_columns([player.rejected for player in players]),
             staleness=ages[:, 0],

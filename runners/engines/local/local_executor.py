@@ -7,6 +7,7 @@ from typing import Any, final
 
 from ....agents import Message, Move, Player, State, blueprints
 from ....agents.deferred_calls import DeferredCalls
+from ....agents.exchange.embedder import embed_together
 from ....agents.forecast import Work
 from ....agents.garbage import allocating_in_bulk
 from ....agents.metrics.view_table import ViewTable
@@ -129,6 +130,7 @@ class LocalExecutor:
     def state(self) -> dict[str, Any]:
         """Returns the states of all players, and their logs of moves."""
         players = self.nodes.values()
+        embed_together(player.embedder for player in players)
         states = [player._state(unused_streams=False) for player in players]
         return {"players": states, "heard": [player.logged for player in players]}
 

@@ -59,10 +59,16 @@ def test_distances_depend_neither_on_the_engine_nor_on_the_records(often, rarely
 
 
 def test_only_recorded_moves_are_measured(monkeypatch):
-    calls, of_message = [], FeatureMap.of_message
-    monkeypatch.setattr(FeatureMap, "of_message", lambda *arguments: calls.append(1) or of_message(*arguments))
+    calls = []
+    of_messages = FeatureMap.of_messages
+
+    def counted(features, messages):
+        calls.append(len(messages))
+        return of_messages(features, messages)
+
+    monkeypatch.setattr(FeatureMap, "of_messages", counted)
     records = len(played(Rounds(every=16)))
-    assert len(calls) == 3 * records
+    assert calls == [3] * records
 
 
 def test_the_callers_random_generators_are_restored():

@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...agents.models.protocol import UnsuitableDataError
-from ...games import Batch, Dataset, Exchange, PlayerSpec, Privacy
+from ...games import Batch, Dataset, Exchange, PlayerSpec, Privacy, Space
 from ...games.adversaries import ByJudge
 from ...games.data.partition.parts import Part
 from ...games.data.partition.private_rows import (
@@ -104,6 +104,7 @@ def model_factories(
             require_name(f"key of model.players.{player},", key, ENTRY_KEYS)
     factories = []
     firsts: dict[Hashable, ModelFactory] = {}
+    spaces: dict[Hashable, Space] = {}
     find: Any = cache(find_kind)  # Reading the signatures of a kind takes longer than all the rest.
     exchange = Exchange.of(experiment.play.exchange)
     common = exchange is not None and not exchange.is_plain and not exchange.forwards
@@ -119,7 +120,7 @@ def model_factories(
         where = f"model.players.{name}.options" if own.keys() & {"kind", "options"} else "model.options"
         budget = (private or {}).get(k)
         try:
-            factory = black_box(kind, options, dataset, seed, private=budget, key=where, find=find)
+            factory = black_box(kind, options, dataset, seed, private=budget, key=where, find=find, spaces=spaces)
         except PrivacyError as error:
             raise PrivacyError(f"player {players[k]}: {error}") from None
         first = firsts.setdefault((name, dataset.batch.space, dataset.label), factory)

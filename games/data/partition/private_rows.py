@@ -101,7 +101,7 @@ def _observed_space(part: Part, space: Space) -> Space:
             f"player {player.name} observes no variable of its model: the model has {', '.join(space.names)}, and "
             f"the rows hold {', '.join(visible) or 'nothing'}; change data.observed or the model's `variables`"
         )
-    return Space(observed)
+    return space if len(observed) == len(space.variables) else Space(observed)
 
 
 def _require_modelled(key: str, names: Iterable[str], player: str, space: Space) -> None:

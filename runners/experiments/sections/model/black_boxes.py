@@ -1,6 +1,6 @@
 """Builds the black-box models and evaluation classifiers that experiment files name."""
 
-from collections.abc import Mapping
+from collections.abc import Hashable, Mapping
 from functools import partial
 from typing import Any
 
@@ -32,6 +32,7 @@ def black_box(
     private: Mapping[str, Any] | None = None,
     key: str = "model.options",
     find: KindFinder = find_kind,
+    spaces: dict[Hashable, Space] | None = None,
 ) -> ModelFactory:
     """Returns the factory of a player's black-box model, for `PlayerSpec.model`.
 
@@ -45,6 +46,8 @@ def black_box(
         private: the arguments `privacy` and `plan` for differentially private training, or None.
         key: the experiment key of the options, for error messages.
         find: `find_kind`, or a cached form of it.
+        spaces: the spaces of earlier calls whose data sets still exist. This call adds its own. Players that share one
+            space are quicker to compare, to batch and to send to an actor.
 
     Raises:
         PrivacyError: this kind cannot be trained with a privacy budget.
@@ -65,7 +68,7 @@ def black_box(
         return _pair_factory(generator, build(kind, options, key=key))
 
     arguments = _arguments(chosen, options, seed)
-    space = _space(chosen, options, dataset)
+    space = _space(chosen, options, dataset, {} if spaces is None else spaces)
     arguments |= _label_argument(chosen, options, dataset.label if dataset.label in space else None)
     if private is not None and not on_release:
         arguments |= _privacy_arguments(chosen, options, private, dataset, space)
@@ -103,11 +106,14 @@ def judge_of(dataset: Dataset, *, is_private: bool) -> tuple[Any, str]:
     return train(dataset.batch[name], labels, classes=dataset.classes or 0, seed=0), name
 
 
-def _space(kind: ModelKind, options: Mapping[str, Any], dataset: Dataset) -> Space:
+def _space(kind: ModelKind, options: Mapping[str, Any], dataset: Dataset, known: dict[Hashable, Space]) -> Space:
     """Returns the variables of a model. A missing-value indicator follows its column, if the model takes these."""
     names = _variable_names(kind, options, dataset)
-    modelled = [v for v in unbounded(dataset.batch.space) if (v.gap_of or v.name) in names]
-    return Space(tuple(v for v in modelled if v.gap_of is None or kind.tags.gaps))
+    key = id(dataset), frozenset(names), kind.tags.gaps
+    if key not in known:
+        modelled = [v for v in unbounded(dataset.batch.space) if (v.gap_of or v.name) in names]
+        known[key] = Space(tuple(v for v in modelled if v.gap_of is None or kind.tags.gaps))
+    return known[key]
 
 
 def _accepted_space(kind: ModelKind, space: Space, label: str, arguments: Mapping[str, Any]) -> Space:

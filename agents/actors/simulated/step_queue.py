@@ -16,28 +16,36 @@ class _Slot:
     """The place of one message, which may arrive before or after the steps that deliver it."""
 
     message: Message | None = None
-    waiting: _Entry | None = None
+    waiting: QueuedStep | None = None
     discarded: bool = False
 
 
-class _Entry(NamedTuple):
-    position: int  # It is unique, so the heap compares no other field.
+class QueuedStep(NamedTuple):
+    """A step with its position among all steps of the actor, and the number of its order."""
+
+    position: int  # It is unique, so a heap compares no other field.
     order: int
     step: Step
     slot: _Slot | None
+
+    @property
+    def message(self) -> Message | None:
+        """The message that the step delivers, if any."""
+        return None if self.slot is None else self.slot.message
 
 
 @final
 class StepQueue:
     """Hands out the earliest step that can be computed. The queue is true if there is such a step.
 
-    The steps of one player keep their order. While a player waits for a message, the other players go ahead.
+    The steps of one player keep their order. While a player waits for a message, or until its last step is
+    `done`, the other players go ahead.
     """
 
     def __init__(self) -> None:
         self._positions = itertools.count()
-        self._of_player = defaultdict[Hashable, deque[_Entry]](deque)
-        self._ready: list[_Entry] = []  # A heap with at most one step per player.
+        self._of_player = defaultdict[Hashable, deque[QueuedStep]](deque)
+        self._ready: list[QueuedStep] = []  # A heap with at most one step per player.
         self._slots = defaultdict[Key, _Slot](_Slot)
 
     def __bool__(self) -> bool:
@@ -48,7 +56,7 @@ class StepQueue:
         for step in order.steps:
             slot = self._slots[step.key] if isinstance(step, ReceiveStep) else None
             entries = self._of_player[step.player]
-            entries.append(_Entry(next(self._positions), order.number, step, slot))
+            entries.append(QueuedStep(next(self._positions), order.number, step, slot))
             if len(entries) == 1:
                 self._offer(entries[0])
         for key in order.discarded:
@@ -64,14 +72,16 @@ class StepQueue:
             slot.waiting = None
         self._release(key)
 
-    def pop(self) -> tuple[int, Step, Message | None]:
-        """Removes the next step. Returns the number of its order, the step, and the message that it delivers."""
-        _, order, step, slot = heapq.heappop(self._ready)
+    def pop(self) -> QueuedStep:
+        """Hands out the next step."""
+        return heapq.heappop(self._ready)
+
+    def done(self, step: Step) -> None:
+        """Removes a step that `pop` has handed out, so that the next step of its player can follow."""
         entries = self._of_player[step.player]
         entries.popleft()
         if entries:
             self._offer(entries[0])
-        return order, step, None if slot is None else slot.message
 
     def in_transit(self) -> Iterator[tuple[Key, Message]]:
         """Yields the messages that later orders may deliver."""
@@ -79,7 +89,7 @@ class StepQueue:
             if slot.message is not None:
                 yield key, slot.message
 
-    def _offer(self, entry: _Entry) -> None:
+    def _offer(self, entry: QueuedStep) -> None:
         if entry.slot is not None and entry.slot.message is None:
             entry.slot.waiting = entry
         else:

@@ -11,17 +11,18 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....topology._support.values.mappings import by_key
-from ...deferred_calls import DeferredCalls, flush
+from ...deferred_calls import DeferredCalls
+from ...exchange.embedder import embed_together
 from ...forecast import Outline
 from ...messages import Message
 from ...metrics.view_table import ViewTable
 from ...metrics.views import PlayerView, current_mean, view_player
-from ...models.protocol import WaitingFor
+from ...models.protocol import WaitingFor, kind_of
 from ...player import Player
 from ..host import Host
 from ..plan import HostPlan
 from ..transport import LARGE
-from .step_queue import StepQueue
+from .step_queue import QueuedStep, StepQueue
 from .steps import (
     AnswerStep,
     ConnectStep,
@@ -30,10 +31,10 @@ from .steps import (
     Order,
     ReceiveStep,
     Reply,
-    Step,
     ViewStep,
     needs_outline,
 )
+from .waiting_moves import WaitingMoves
 
 _TOGETHER = 128
 """The largest number of light moves that are computed in one batch."""
@@ -69,8 +70,9 @@ class _Sent(NamedTuple):
 class Worker:
     """Lets players move, answer and receive, as orders and messages come in.
 
-    Only exponential families are batched, which changes no bit of their results. A batch of networks would round
-    differently, so results would depend on the processes and their timing.
+    Light moves, those of exponential families, are batched as they come, which changes no bit of their results. Other
+    moves wait until no light step is left, so that `WaitingMoves` can batch as many as possible. Which networks share a
+    batch depends on the timing of the processes, so the rounding of stacked networks does too.
 
     Attributes:
         inbox: the orders, in their sequence, and the messages of other actors. Another thread may append to it.
@@ -80,6 +82,8 @@ class Worker:
         self._plan = plan
         self._host = host
         self._queue = StepQueue()
+        self._waiting_moves = WaitingMoves()
+        self._waiting_views: list[QueuedStep] = []
         self._replies: dict[int, Reply] = {}
         self._steps_left: dict[int, int] = {}  # by order
         self._views: dict[int, dict[Hashable, PlayerView]] = {}  # by order and player
@@ -88,7 +92,11 @@ class Worker:
     @property
     def has_work(self) -> bool:
         """Whether `work` would do anything."""
-        return bool(self.inbox or self._queue)
+        return bool(self.inbox) or self._has_steps
+
+    @property
+    def _has_steps(self) -> bool:
+        return bool(self._queue or self._waiting_views or self._waiting_moves)
 
     def work(self) -> Output:
         """Computes steps for a moment, or until none is ready.
@@ -99,7 +107,7 @@ class Worker:
         output = Output()
         until = time.monotonic() + _SLICE_S
         self._read_inbox()
-        while self._queue:
+        while self._has_steps:
             for sent in self._compute_batch():
                 self._report(sent)
                 self._post(sent, output)
@@ -155,26 +163,55 @@ class Worker:
             self._queue.put(key, message)
 
     def _compute_batch(self) -> list[_Sent]:
-        """Computes steps up to the first move or answer that is not light, and returns what they have sent."""
+        """Computes some steps, and returns what they have sent."""
+        if self._queue:
+            return self._compute_light_steps()
+        if self._waiting_views:
+            self._take_views()
+            return []
+        with self._waiting_moves.next_batch() as steps, DeferredCalls():
+            results = list(map(self._compute, steps))
+        return [sent for sent in results if sent is not None]
+
+    def _compute_light_steps(self) -> list[_Sent]:
+        """Computes the steps that take almost no time, and lets views and other moves wait for more of their kind."""
         batch: list[_Sent] = []
         with DeferredCalls():
             while self._queue and len(batch) < _TOGETHER:
-                order, step, message = self._queue.pop()
-                self._steps_left[order] -= 1
-                with WaitingFor(partial(list, [step.player])):
-                    sent = self._compute(order, step, message)
-                if sent is None:
-                    continue
-                batch.append(sent)
-                for key, own in self._addressed(sent).get(self._plan.index, ()):
-                    self._queue.put(key, own)
-                if not _is_light(self._host.players[step.player]):
-                    break
+                queued = self._queue.pop()
+                player = self._host.players[queued.step.player]
+                if isinstance(queued.step, ViewStep):
+                    self._waiting_views.append(queued)
+                elif isinstance(queued.step, MoveStep | AnswerStep) and not _is_light(player):
+                    self._waiting_moves.add(queued, None if player.trains_network else kind_of(player.model))
+                elif (sent := self._compute(queued)) is not None:
+                    batch.append(sent)
         return batch
 
-    def _compute(self, order: int, step: Step, message: Message | None) -> _Sent | None:
+    def _take_views(self) -> None:
+        steps = self._waiting_views
+        self._waiting_views = []
+        embed_together(self._host.players[queued.step.player].embedder for queued in steps)
+        for queued in steps:
+            self._compute(queued)
+
+    def _compute(self, queued: QueuedStep) -> _Sent | None:
+        """Computes a step, and makes the steps ready that have waited for it in this process."""
+        with WaitingFor(partial(list, [queued.step.player])):
+            sent = self._apply(queued)
+        self._steps_left[queued.order] -= 1
+        self._queue.done(queued.step)
+        if sent is not None:
+            for key, own in self._addressed(sent).get(self._plan.index, ()):
+                self._queue.put(key, own)
+        return sent
+
+    def _apply(self, queued: QueuedStep) -> _Sent | None:
+        order = queued.order
+        step = queued.step
         player = self._host.players[step.player]
         if isinstance(step, ReceiveStep):
+            message = queued.message
             assert message is not None  # The queue holds the step back until then.
             player.receive(message, step.in_transit)
             self._host.record_delivery(player.name, message)
@@ -184,7 +221,6 @@ class Worker:
             answer = player.answer(step.asker)
             return _Sent(order, step, [] if answer is None else [(step.asker, answer)], ())
         elif isinstance(step, ViewStep):
-            flush(player.model)
             self._views.setdefault(order, {})[player.name] = view_player(player, _copied_mean, moving=step.has_read)
         elif isinstance(step, ConnectStep):
             step.connection.apply(player, step.graph)

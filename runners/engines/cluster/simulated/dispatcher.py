@@ -13,8 +13,11 @@ from .....topology._support.ignored import warn_caller
 from ..driver.actors import Lost, Rollback
 from .attempt import Attempt
 
-_MOVES_PER_ORDER = 128
-"""The mean number of moves and answers in an order. With fewer players per actor, it is one for each player."""
+_MOVES_PER_ORDER = 512
+"""The mean number of moves and answers in an order. With fewer players per actor, it is one for each player.
+
+An actor finds the more moves to batch, the more of each player's future it knows.
+"""
 
 _ORDERS_AHEAD = 4
 """The largest number of unanswered orders per actor."""

@@ -13,7 +13,9 @@ MESSAGE = Message.received("c", 0, {})
 def ready(queue):
     steps = []
     while queue:
-        steps.append(queue.pop()[1:])
+        queued = queue.pop()
+        queue.done(queued.step)
+        steps.append((queued.step, queued.message))
     return steps
 
 

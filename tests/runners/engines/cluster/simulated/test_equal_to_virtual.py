@@ -11,8 +11,8 @@ import ray
 
 from nashgossip.agents import PlayerActor
 from nashgossip.agents.actors.actor import find_actor, was_restarted
-from nashgossip.games import Game, Gossip
-from nashgossip.runners import Deployment, Duration, Link, Network, cluster, load_experiment, virtual
+from nashgossip.games import Game, Gossip, PlayerSpec, Space, Variable
+from nashgossip.runners import Deployment, Duration, Link, Measurements, Network, cluster, load_experiment, virtual
 from nashgossip.runners.engines.checkpointing import Interrupted
 from nashgossip.runners.engines.cluster.deployment import Persistence
 from nashgossip.runners.engines.cluster.driver.actors import ActorPool
@@ -20,6 +20,7 @@ from nashgossip.runners.engines.cluster.driver.watchdog import PULSE_GROUP
 from nashgossip.runners.engines.cluster.simulated.dispatcher import Dispatcher
 from nashgossip.runners.engines.published import PublishedBatches
 from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.topology import attach_alpha, generate_graph
 
 from .....agents.exchange.parameters import own_methods
 from .....agents.exchange.parameters.games import gaussians
@@ -40,6 +41,9 @@ class ReusedActor(PlayerActor):
 
     async def become(self, plan):
         PlayerActor.__init__(self, plan)
+
+    async def has_batched(self):
+        return bool(self._simulated._worker._waiting_moves._seconds_per_step)
 
     async def held(self):
         return len(self._simulated._worker._queue._slots)
@@ -188,6 +192,45 @@ def test_networks_do_not_depend_on_the_processes_and_differ_from_virtual_only_by
     *_, expected = virtual(game, **options)
     for name, state in observed[-1].states.items():
         np.testing.assert_allclose(state["exchange"]["own"], expected.states[name]["exchange"]["own"], atol=1e-5)
+
+
+def on_modules(players):
+    """Returns the observations of a game of torch modules on Ray, and those of `virtual`."""
+    from nashgossip.agents.models.neural import ModuleModel
+
+    from ..... import plain_modules
+
+    space = Space((Variable("c", "categorical", categories=3), Variable("x", "real", (2,))))
+    model = partial(ModuleModel, space, plain_modules.ClassMeans, label="c", steps=1, warmup=1, batch=8, rate=0.05)
+    graph = attach_alpha(generate_graph("ring", n=players), 0.5)
+    rng = np.random.default_rng(0)
+    specs = {}
+    for name in graph:
+        rows = space.batch({"c": np.arange(30) % 3, "x": rng.normal(name % 5, size=(30, 2))})
+        specs[name] = PlayerSpec(model=model, data=rows, samples=8, gossip=Gossip(style="push-pull"))
+    game = Game(graph, specs)
+    measurements = Measurements(0, baseline=False, checked_players=1)
+    options = {"seed": 1, "moves": 4, "network": LOSSY, "measurements": measurements}
+    with ray_session(models=plain_modules):
+        return list(on_ray(game, 2, **options)), list(virtual(game, **options))
+
+
+@pytest.mark.slow
+def test_few_modules_give_the_observations_of_virtual():
+    observed, expected = on_modules(14)
+    assert comparable(observed) == comparable(expected)
+
+
+@pytest.mark.slow
+def test_batched_modules_differ_from_virtual_only_by_rounding(actors):
+    observed, expected = on_modules(120)
+    assert all(ray.get([actors[index].has_batched.remote() for index in (0, 1)]))
+    for ours, theirs in zip(observed, expected, strict=True):
+        assert (ours.time, ours.messages, ours.bytes) == (theirs.time, theirs.messages, theirs.bytes)
+        for view, other in zip(ours.players, theirs.players, strict=True):
+            assert (view.moves, view.received, view.staleness) == (other.moves, other.received, other.staleness)
+            np.testing.assert_array_equal(view.heard, other.heard)
+            np.testing.assert_allclose(view.embedding, other.embedding, rtol=1e-3, atol=1e-3)
 
 
 def test_a_warning_in_an_actor_reaches_the_driver():

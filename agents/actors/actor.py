@@ -1,6 +1,7 @@
 """The Ray actor that hosts one player or several."""
 
 import asyncio
+import gc
 import os
 import pickle
 from collections.abc import Awaitable, Callable, Container, Hashable, Mapping, Sequence
@@ -13,7 +14,8 @@ import ray
 from numpy.typing import NDArray
 
 from ...topology import trust
-from ..garbage import keep_freed_memory, space_out_collections
+from ..exchange.embedder import embed_together
+from ..garbage import allocating_in_bulk, keep_freed_memory, space_out_collections
 from ..metrics.view_table import ViewTable, objects
 from ..metrics.views import mean_parameters, spending, view_player
 from ..models.protocol import (
@@ -279,7 +281,7 @@ class PlayerActor:
         self._gossip.raise_if_crashed()
         players = self._host.players.copy()
         table = replace(
-            ViewTable.of([view_player(player, self._mean) for player in players.values()]),
+            self._views(list(players.values())),
             name=objects(players),
             sent=np.array([self._host.sent[name] for name in players], np.int64),
             bytes=np.array([self._host.bytes[name] for name in players], np.int64),
@@ -296,6 +298,13 @@ class PlayerActor:
             aside=dict(self._failures.aside),
             restarted=self._failures.restarted,
         )
+
+    def _views(self, players: Sequence[Player]) -> ViewTable:
+        with allocating_in_bulk(len(players)):
+            if not self._thread.busy:
+                return ViewTable.of_players(players, [False] * len(players), self._mean)
+            embed_together(player.embedder for player in players)
+            return ViewTable.of([view_player(player, self._mean) for player in players])
 
     def _mean(self, player: Player) -> NDArray[np.float64] | None:
         """Returns the mean parameters of a player's model, or None if they cannot be read at the moment.
@@ -340,7 +349,7 @@ class PlayerActor:
                 loop.finish("evaluating")
             return answers
 
-        return await self._thread.run(ask_all)
+        return await self._thread.run(allocating_in_bulk(len(self._host.players))(ask_all))
 
     async def models(self, skipped: Container[Hashable] = ()) -> Compact:
         """Returns the entries `model` and `ready` of each player's state by name. They suffice to generate rows."""
@@ -394,6 +403,7 @@ def fetch_plan(plan: Any) -> HostPlan:
         plan = pickle.loads(plan)
     fetched: HostPlan = ray.get(plan) if isinstance(plan, ray.ObjectRef) else plan
     keep_freed_memory()
+    gc.freeze()  # The plan and the imported modules last as long as the process, so no collection needs to visit them.
     space_out_collections(len(fetched.blueprints_by_graph[0]))
     return fetched
 

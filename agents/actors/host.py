@@ -6,6 +6,7 @@ from collections.abc import Callable, Container, Hashable, Iterable, Iterator, M
 from typing import Any, NoReturn, final
 
 from ..blueprint import Blueprint
+from ..exchange.embedder import embed_together
 from ..garbage import allocating_in_bulk
 from ..messages import Message
 from ..metrics.views import spending
@@ -83,7 +84,9 @@ class Host:
         """
         names = [name for name in (self.players if players is None else players) if name not in self._silent]
         envelopes: list[Envelope] = []
-        for name, move in move_together({name: self.players[name] for name in names}, first=first).items():
+        with allocating_in_bulk(len(self.players)):
+            moves = move_together({name: self.players[name] for name in names}, first=first)
+        for name, move in moves.items():
             if isinstance(move, ModelError):
                 self._failed(name, move)  # only after all have moved, as it may save a checkpoint
             else:
@@ -207,6 +210,7 @@ class Host:
 
     def state(self) -> dict[str, Any]:
         """Returns everything that the next moves depend on, as nested containers for a checkpoint."""
+        embed_together(player.embedder for player in self.players.values())
         with self._counting:
             sent = dict(self.sent)
             sizes = dict(self.bytes)

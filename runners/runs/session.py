@@ -2,6 +2,7 @@
 
 import contextlib
 import math
+import socket
 from collections import deque
 from collections.abc import Callable, Collection, Generator, Iterator, Mapping
 from dataclasses import replace
@@ -561,8 +562,8 @@ def measurements_for(ready: Prepared, run: RunPath | None) -> Measurements:
         finishing = Finishing(store_generator=HeldState, store_personal=HeldState)
     elif ready.experiment.data.where == "driver":  # Remote models may hold private rows.
         finishing = Finishing(
-            store_generator=partial(store_model, run.absolute() / MODELS),
-            store_personal=partial(store_model, run.absolute() / PERSONAL_MODELS),
+            store_generator=partial(store_model, run.absolute() / MODELS, index_host=socket.gethostname()),
+            store_personal=partial(store_model, run.absolute() / PERSONAL_MODELS, index_host=socket.gethostname()),
         )
     examiner = ready.examiner
     # An evaluation classifier exists only in the driver, and needs all rows.

@@ -28,14 +28,16 @@ def write_json(path: RunPath, content: object) -> None:
 
 
 @contextmanager
-def whole_file(path: RunPath, *, syncs_folder: bool = True, mode: int = 0o666) -> Iterator[IO[bytes]]:
+def whole_file(path: RunPath, *, durable: bool = True, mode: int = 0o666) -> Iterator[IO[bytes]]:
     """Opens a temporary file for writing. The file atomically replaces `path` if the block ends without an error.
 
     The folder of `path` must exist. A local file is created with the permissions `mode`, less the umask.
 
-    The temporary file is synchronised to disk and renamed. Then the folder is synchronised, unless the caller does
-    that once for many files. For a URL, the temporary file is local and is uploaded at the end. Object stores (S3, GCS,
-    Azure) create an object atomically. On SFTP, SMB and similar storages, a killed process can leave a truncated file.
+    The temporary file is synchronised to disk and renamed. Then the folder is synchronised. Without `durable`, the
+    caller must `synchronise` both, which is ten times as fast once many small files have been written.
+
+    For a URL, the temporary file is local and is uploaded at the end. Object stores (S3, GCS, Azure) create an object
+    atomically. On SFTP, SMB and similar storages, a killed process can leave a truncated file.
     """
     if not isinstance(path, Path):
         # A remote file that is closed after an error would be stored as far as it has been written.
@@ -48,13 +50,14 @@ def whole_file(path: RunPath, *, syncs_folder: bool = True, mode: int = 0o666) -
     try:
         with open(draft, "xb", opener=partial(os.open, mode=mode)) as file:
             yield file
-            file.flush()
-            os.fsync(file.fileno())
+            if durable:
+                file.flush()
+                os.fsync(file.fileno())
         os.replace(draft, path)
     except BaseException:
         draft.unlink(missing_ok=True)
         raise
-    if syncs_folder:
+    if durable:
         synchronise(path.parent)
 
 
@@ -83,9 +86,9 @@ def whole_folder(path: Path) -> Iterator[Path]:
         raise
 
 
-def synchronise(folder: Path) -> None:
-    """Synchronises the entries of a folder to disk, so that new and renamed files survive a power failure."""
-    handle = os.open(folder, os.O_RDONLY)
+def synchronise(path: Path) -> None:
+    """Synchronises the content of a file or the entries of a folder to disk, so that they survive a power failure."""
+    handle = os.open(path, os.O_RDONLY)
     try:
         os.fsync(handle)
     finally:

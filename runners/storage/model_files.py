@@ -3,6 +3,7 @@
 Each file is written by the process of its player, and is read on demand.
 """
 
+import socket
 from collections import UserDict
 from collections.abc import Mapping
 from functools import cached_property
@@ -33,17 +34,24 @@ class StoredState(UserDict[str, Any]):
             raise CheckpointError(f"a stored model is lost ({error}); restore it, or play the run again") from None
 
 
-def store_model(folder: RunPath, position: int, state: Mapping[str, Any]) -> StoredState | None:
+def store_model(
+    folder: RunPath, position: int, state: Mapping[str, Any], *, index_host: str | None = None
+) -> StoredState | None:
     """Writes the state of a model into a folder with an absolute path, or returns None if this process cannot.
 
     The state then goes into the index, so the driver either stores it or reports why it cannot.
+
+    Arguments:
+        index_host: the name of the machine that will call `write_index`, if it may be another one than this.
     """
     stored = StoredState(folder, position)
     try:
         if not holds_run(folder.parent):  # This node does not share the storage.
             return None
         stored.store.folder.mkdir(parents=True, exist_ok=True)
-        write_tree(stored.store.file(position), state, syncs_folder=False)  # `write_index` does.
+        # `write_index` synchronises the files, but it cannot reach the caches of another machine.
+        is_elsewhere = index_host not in (None, socket.gethostname())
+        write_tree(stored.store.file(position), state, durable=is_elsewhere)
     except Exception:  # The errors of remote storages have no common base class.
         return None
     return stored
@@ -67,8 +75,10 @@ def index_entry(folder: RunPath, state: Mapping[str, Any] | None) -> dict[str, A
 
 
 def write_index(folder: Path, tree: Any) -> None:
-    """Writes the index of a folder, once the names of the files to which it refers would survive a power failure."""
+    """Writes the index of a folder, once the files to which it refers would survive a power failure."""
     if (folder / "players").is_dir():
+        for file in (folder / "players").glob("*.safetensors"):
+            synchronise(file)
         synchronise(folder / "players")
     CheckpointStore(folder.parent, folder.name, kept=1).save(tree, 0)
 

@@ -41,7 +41,7 @@ type _Tensors = dict[str, list[NDArray[Any]]]
 """The arrays that are concatenated in each tensor of a file."""
 
 
-def write_tree(path: RunPath, tree: Any, *, syncs_folder: bool = True) -> None:
+def write_tree(path: RunPath, tree: Any, *, durable: bool = True) -> None:
     """Writes a tree with `whole_file`, one array at a time. `safetensors.save_file` would need a copy of all arrays.
 
     Raises:
@@ -60,7 +60,7 @@ def write_tree(path: RunPath, tree: Any, *, syncs_folder: bool = True) -> None:
         header[name] = {"dtype": code, "shape": [size], "data_offsets": [end, end := end + size * dtype.itemsize]}
     text = json.dumps(header, separators=(",", ":")).encode()
     text += b" " * (-len(text) % 8)
-    with whole_file(path, syncs_folder=syncs_folder) as file:
+    with whole_file(path, durable=durable) as file:
         file.write(len(text).to_bytes(8, "little") + text)
         for name in names:
             file.writelines(map(_bytes_of, tensors[name]))

@@ -1,5 +1,6 @@
 """Players score, search and store their own models, and the driver gets a bounded sample."""
 
+import os
 from pathlib import Path
 
 import numpy as np
@@ -12,7 +13,7 @@ from nashgossip.runners import generate, load_experiment, play, run_experiment
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.runs import session
 from nashgossip.runners.storage.checkpoints import CheckpointError
-from nashgossip.runners.storage.model_files import store_model
+from nashgossip.runners.storage.model_files import store_model, write_index
 from nashgossip.topology import attach_alpha, generate_graph
 
 EXPERIMENT = {
@@ -85,3 +86,16 @@ def test_the_final_states_refer_to_the_stored_models():
     steps = ready.playthrough(measurements=session.measurements_for(ready, Path("run")), keep_states=True)
     list(steps)
     assert [state["model"].position for state in steps.outcome().states.values()] == [0, 1, 2, 3]
+
+
+@pytest.mark.parametrize("index_host", [None, "another machine"])
+def test_a_model_is_on_disk_before_its_index(index_host, tmp_path, monkeypatch):
+    (tmp_path / "experiment.yaml").touch()
+    synchronised = []
+    monkeypatch.setattr(os, "fsync", lambda handle: synchronised.append(os.fstat(handle).st_ino))
+    stored = store_model(tmp_path / "models", 0, {"mean": np.zeros(2)}, index_host=index_host)
+    model = stored.store.file(0).stat().st_ino
+    assert (model in synchronised) == (index_host is not None)
+    write_index(tmp_path / "models", {})
+    (index,) = (tmp_path / "models").glob("*.safetensors")
+    assert synchronised.index(model) < synchronised.index(index.stat().st_ino)

@@ -19,7 +19,6 @@ from functools import cached_property
 from pathlib import PurePath
 from typing import Any, TypeVar
 
-import networkx as nx
 import numpy as np
 
 from ..extras import is_instance
@@ -169,7 +168,7 @@ def _of_instance(value: Any) -> list[Any]:
         return [str(value)]
     if isinstance(value, weakref.ref):
         return [value()]
-    if isinstance(value, nx.Graph):  # Its pickle holds the views that happen to have been used.
+    if is_instance(value, "networkx", "Graph"):  # Its pickle holds the views that happen to have been used.
         return [value.graph, list(value.nodes(data=True)), list(value.edges(data=True))]
     if type(value) in (np.ndarray, np.memmap):  # Its pickle would copy the data.
         if value.dtype.kind in "OV":

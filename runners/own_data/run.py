@@ -5,6 +5,7 @@ from collections.abc import Hashable
 from pathlib import Path
 from typing import Any
 
+from ...agents.garbage import allocating_in_bulk
 from ...games import FleetGame, Game
 from ...games.data.sources.parsed import parsing_once
 from ...topology._support.user_code.identity import accepting_side_effects
@@ -106,7 +107,7 @@ def start(
     if is_stored:
         return continued(Run.existing(data), settings, progress=progress).fork(graph=graph, settings=settings, out=out)
 
-    with contextlib.ExitStack() as stack, explaining_options(), parsing_once():
+    with contextlib.ExitStack() as stack, explaining_options(), parsing_once(), allocating_in_bulk():
         source: Experiment | Draft
         if isinstance(data, Experiment):
             of_graph = {} if graph is None else graph_settings(graph)

@@ -86,7 +86,10 @@ def __getattr__(name: str) -> Any:
         return import_module(f"nashgossip.{name}")
     for folder, names in _PLACES.items():
         if name in names:
-            return getattr(import_module(f"nashgossip.{folder}"), name)
+            from nashgossip.agents.garbage import allocating_in_bulk
+
+            with allocating_in_bulk():  # A collection during the imports would visit all objects of torch.
+                return getattr(import_module(f"nashgossip.{folder}"), name)
     raise AttributeError(f"module 'nashgossip' has no attribute {name!r}")
 
 

@@ -34,6 +34,11 @@ _REFERENCE = "$array"
 
 _NARROWEST_DEFLATED = 50
 
+_SEQUENCES = (list, tuple)
+
+_LEAVES = frozenset({str, int, float, bool, type(None), np.ndarray})
+"""The most frequent types that hold no keys."""
+
 _name_of = cache(attrgetter("name"))
 """Returns the name of a data type, which NumPy takes microseconds to compute."""
 
@@ -106,20 +111,21 @@ def _tensors_of(tree: Any) -> _Tensors:
         tensors[name].append(array)
         return {_REFERENCE: name, "shape": array.shape, **original}
 
-    _require_string_keys([tree])
     tensors["tree"] = [np.frombuffer(json.dumps(tree, default=placeholder).encode(), np.uint8)]
+    _require_string_keys(tree)  # It would not end on a cycle, which JSON has refused.
     return tensors
 
 
-def _require_string_keys(value: Any) -> None:
-    """Refuses the keys that JSON would silently turn into strings."""
-    if isinstance(value, dict):
-        if _REFERENCE in value or not all(map(isinstance, value, itertools.repeat(str))):
-            raise TypeError(f"keys of a checkpoint are strings other than {_REFERENCE!r}, got {list(value)[:5]}")
-        value = value.values()
-    for inner in value:
-        if isinstance(inner, (dict, list, tuple)):
-            _require_string_keys(inner)
+def _require_string_keys(tree: Any) -> None:
+    """Refuses the keys that JSON silently turns into strings. It goes level by level, where players share most keys."""
+    level = [tree]
+    while level:
+        dictionaries = [one for one in level if isinstance(one, dict)]
+        for key in set(itertools.chain.from_iterable(dictionaries)):
+            if not isinstance(key, str) or key == _REFERENCE:
+                raise TypeError(f"keys of a checkpoint are strings other than {_REFERENCE!r}, got {key!r}")
+        contents = [one.values() for one in dictionaries] + [one for one in level if isinstance(one, _SEQUENCES)]
+        level = [one for one in itertools.chain.from_iterable(contents) if type(one) not in _LEAVES]
 
 
 def _holds_rows_of_bytes(array: NDArray[Any]) -> bool:
@@ -172,4 +178,9 @@ def _checksum(tensors: _Tensors) -> int:
 
 def _bytes_of(array: NDArray[Any]) -> Any:
     """Returns a buffer of an array in C order and little-endian byte order. It copies only other layouts."""
-    return np.ascontiguousarray(array, array.dtype.newbyteorder("<"))
+    return np.ascontiguousarray(array, _little_endian(array.dtype))
+
+
+@cache
+def _little_endian(dtype: np.dtype[Any]) -> np.dtype[Any]:
+    return dtype.newbyteorder("<")

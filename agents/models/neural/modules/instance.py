@@ -4,6 +4,7 @@ import math
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, nullcontext
 from functools import partial
+from types import SimpleNamespace
 from typing import Any, final
 
 import numpy as np
@@ -73,7 +74,9 @@ class Instance:
         self.trainer = Trainer(self.network, placement, self._mode, threads=design.threads)
         if design.method == "loss":
             self.trainer.adam = Adam((), _BETAS)
-        self.member = Member(self.trainer, self._layout, FEWEST_STACKED, design.obstacle)
+        # Neither the member nor the snapshot refers to this object, so that a replaced module is freed at once.
+        read_layout = partial(_layout_of, self._mode, self.device)
+        self.member = Member(self.trainer, read_layout, FEWEST_STACKED, design.obstacle)
         layout = self.member.layout_for("training")
         self._first_layout = layout
         self.has_own_stream = layout is not None
@@ -92,7 +95,8 @@ class Instance:
                 self._lightning = LightningSteps(self.network)
         self._is_double = any(p.dtype == torch.float64 for p in self.network.parameters())
         self._parameters: list[nn.Parameter] = []
-        self._untrained = Snapshot(self, {*vars(self), "_untrained"} - {"network"}, saves_constants=True)
+        owner = SimpleNamespace(network=self.network, device=self.device)
+        self._untrained = Snapshot(owner, {"device"}, saves_constants=True)
 
     def train(self, job: Training, *, is_alone: bool = True) -> dict[int, float]:
         """Takes the steps of a move, and returns the known losses by the number of their step.
@@ -199,17 +203,6 @@ class Instance:
             drawn = self.draw(network, y)
         return as_array(drawn)
 
-    def _layout(self) -> Layout:
-        """Returns the present layout of the module, or raises `UnstackableError` if a stack is unsafe."""
-        if self.device.type != "cpu":
-            raise UnstackableError("they are on a GPU")
-        if any(type(part).train is not nn.Module.train for part in self.network.modules()):
-            raise UnstackableError("a layer has its own method train")
-        layout = layout_of(self.network)
-        if sum(map(Tensor.numel, layout.tensors)) > _MOST_THREADED_WEIGHTS:
-            raise UnstackableError(f"they have more than {_MOST_THREADED_WEIGHTS:,} weights")
-        return layout._replace(key=layout.key + repr(self._mode.fixed_names).encode())
-
     # --- trials -------------------------------------------------------------------------------------------------------
 
     def try_step(self, seed: int) -> list[Tensor | float | None]:
@@ -312,6 +305,18 @@ class Instance:
         seen = {id(one) for part in parts for one in (*part._parameters.values(), *part._buffers.values())}
         entries = self.network.state_dict(keep_vars=True)
         return {name: encoded(value) for name, value in entries.items() if id(value) not in seen}
+
+
+def _layout_of(mode: ModeSwitch, device: torch.device) -> Layout:
+    """Returns the present layout of a module, or raises `UnstackableError` if it must always be computed alone."""
+    if device.type != "cpu":
+        raise UnstackableError("they are on a GPU")
+    if any(type(part).train is not nn.Module.train for part in mode.network.modules()):
+        raise UnstackableError("a layer has its own method train")
+    layout = layout_of(mode.network)
+    if sum(map(Tensor.numel, layout.tensors)) > _MOST_THREADED_WEIGHTS:
+        raise UnstackableError(f"they have more than {_MOST_THREADED_WEIGHTS:,} weights")
+    return layout._replace(key=layout.key + repr(mode.fixed_names).encode())
 
 
 def _size_obstacle(design: Design, layout: Layout) -> str | None:

@@ -1,7 +1,9 @@
 """A population owns the weights of its members, and the work of a step does not grow with their number."""
 
 import copy
+import gc
 import pickle
+import weakref
 from functools import partial
 
 import numpy as np
@@ -115,3 +117,17 @@ def test_the_state_of_a_member_is_that_of_a_full_inspection(name):
     instance.member.forget_layout()
     instance.trainer.adam.state = dict(instance.trainer.adam.state)
     np.testing.assert_equal(quick, models[5].state())
+
+
+def test_loading_frees_the_former_modules_and_their_population_without_a_collection():
+    models = group(16)
+    run_batched({k: partial(move, one, k, 0) for k, one in enumerate(models)})
+    gc.collect()
+    former = [weakref.ref(one) for one in (seat_of(models[0]).population, models[0].network)]
+    gc.disable()
+    try:
+        for model in models:
+            model.load(model.state())
+        assert [reference() for reference in former] == [None, None]
+    finally:
+        gc.enable()

@@ -36,8 +36,13 @@ def to_batch(space: Space, encoding: Encoding, rows: Rows, rng: np.random.Genera
 
 def as_array(tensor: Tensor) -> NDArray[Any]:
     """Returns a NumPy copy of a tensor. bfloat16, which NumPy lacks, is converted to float32."""
+    return viewed_as_array(tensor).copy()
+
+
+def viewed_as_array(tensor: Tensor) -> NDArray[Any]:
+    """Works like `as_array`, but the result may share the memory of the tensor."""
     wide = tensor.float() if tensor.dtype == torch.bfloat16 else tensor
-    return wide.detach().cpu().numpy().copy()
+    return wide.detach().cpu().numpy()
 
 
 def to_float64(values: Tensor) -> Array:

@@ -27,7 +27,7 @@ from ..trainer.modes import ModeSwitch
 from ..trainer.trainer import Trainer
 from . import contract
 from .design import Design
-from .jobs import Sampling, Training
+from .jobs import MOST_SAMPLED, Sampling, Training
 from .lightning import LightningSteps
 from .randomness.draws import Draws
 
@@ -40,6 +40,9 @@ _MOST_STACKED_VALUES = 2**15
 
 _MOST_THREADED_WEIGHTS = 5_000_000
 """The size of a module up to which several may hold their activations and a copy of their state at once."""
+
+_CACHED_VALUES, _FEWEST_SAMPLED = 2**16, 64
+"""The values and the least number of rows that are sampled at once, so that activations stay in the CPU cache."""
 
 _BETAS = 0.9, 0.99
 
@@ -57,6 +60,7 @@ class Instance:
         trainer: the object that runs it.
         member: its place in a population, or the reason for which it plays alone.
         has_own_stream: whether it uses `Draws`. That depends only on the new module, and not on the other players.
+        most_sampled: the largest number of rows in one call of `sample`.
         may_run_beside_others: for each task, whether it may run in a thread beside other modules.
         is_new: whether it has neither been trained nor loaded a state.
         creates: whether its first step has created layers or other objects, or None before that step.
@@ -80,6 +84,10 @@ class Instance:
         layout = self.member.layout_for("training")
         self._first_layout = layout
         self.has_own_stream = layout is not None
+        self.most_sampled = MOST_SAMPLED
+        if self.has_own_stream:
+            cached_rows = max(_CACHED_VALUES // math.prod(design.shape), _FEWEST_SAMPLED)
+            self.most_sampled = min(cached_rows, MOST_SAMPLED)
         is_large = False
         if layout is not None and not design.stacked:
             self.member.obstacle = TURNED_OFF
@@ -144,7 +152,9 @@ class Instance:
         self.member.forget_layout()
         draws = self._draws(job.seed, is_alone=is_alone)
         with self.trainer.running(job.seed if is_alone else None):
-            return np.concatenate([self._samples(self.network, classes, draws) for classes in job.chunks()])
+            return np.concatenate(
+                [self._samples(self.network, classes, draws) for classes in job.chunks(self.most_sampled)]
+            )
 
     def first_values(self, job: Training | Sampling, network: nn.Module, *, is_alone: bool = True) -> Values:
         """Returns the first samples of a job, or the loss and the gradients of its first step. Nothing is trained.
@@ -190,7 +200,7 @@ class Instance:
 
     def _first_values(self, job: Training | Sampling, network: nn.Module, draws: AbstractContextManager[Any]) -> Values:
         if isinstance(job, Sampling):
-            return [self._samples(network, job.chunks()[0], draws)]
+            return [self._samples(network, job.chunks(self.most_sampled)[0], draws)]
         rows = job.minibatches[0]
         minibatch = self.tensor(job.x[rows]), self.tensor(job.y[rows])
         with draws:

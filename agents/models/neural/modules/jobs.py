@@ -18,8 +18,11 @@ from ...wrapping.flat_rows import hot_deck, picked_rows
 from .rows import RowArray, TokenArray
 from .schedule import Schedule
 
-_CHUNK = 500
+MOST_SAMPLED = 500
 """The largest number of rows that one call of `sample` is asked for."""
+
+_MANY_VALUES = 2**18
+"""The number of values in the minibatches of a move from which encoding them takes longer than fitting a scale."""
 
 
 class Training(NamedTuple):
@@ -57,13 +60,13 @@ class Sampling(NamedTuple):
         """The number of rows."""
         return len(self.classes)
 
-    def chunks(self) -> list[NDArray[Any]]:
-        """Returns the classes of each call of `sample`."""
+    def chunks(self, most: int) -> list[NDArray[Any]]:
+        """Returns the classes of each call of `sample`, which gets at most `most` rows."""
         if self.size == 1:  # Modules often fail on a single row, as with `squeeze()`.
             return [self.classes.repeat(2)]
-        if self.size <= _CHUNK:
+        if self.size <= most:
             return [self.classes]
-        return np.array_split(self.classes, math.ceil(self.size / _CHUNK))
+        return np.array_split(self.classes, math.ceil(self.size / most))
 
 
 class Order(NamedTuple):
@@ -138,7 +141,7 @@ def trainings(orders: Sequence[Order]) -> list[Training]:
     short = []
     for k, order in enumerate(orders):
         jobs = order.jobs
-        if order.size >= jobs.schedule.long_move:
+        if _encodes_all_rows(order):
             drawn[k] = _long_move(order)
         else:
             short.append(((jobs.rows.form, order.size, jobs.schedule.batch), k))
@@ -158,6 +161,14 @@ def decoded(jobs: Sequence[Jobs], samplings: Sequence[Sampling], drawn: NDArray[
         rows = first.rows.decode(samples[:, : samplings[0].size], labels, group)
         batches.update(zip(alike, rows.cut(len(alike)), strict=True))
     return [batches[k] for k in range(len(jobs))]
+
+
+def _encodes_all_rows(order: Order) -> bool:
+    schedule = order.jobs.schedule
+    if order.size >= schedule.long_move:
+        return True
+    picked = order.size * schedule.batch
+    return picked * math.prod(order.jobs.rows.shape) >= _MANY_VALUES and picked >= _rows_in(order.sources)
 
 
 def _long_move(order: Order) -> Training:

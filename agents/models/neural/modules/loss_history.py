@@ -3,6 +3,8 @@
 from collections.abc import Mapping
 from typing import final
 
+import numpy as np
+
 from ...protocol import State
 
 _MOST_POINTS = 100
@@ -46,10 +48,11 @@ class LossHistory:
         return [(min(end, self.steps), total / count) for end, (total, count) in self._sums.items()]
 
     def state(self) -> State:
-        """Returns the history as plain values."""
-        return {"steps": self.steps, "width": self._width, "sums": [[end, *one] for end, one in self._sums.items()]}
+        """Returns the history. Its intervals are one array, which is stored much faster than as many lists."""
+        sums = np.array([(end, *one) for end, one in self._sums.items()], np.float64).reshape(-1, 3)
+        return {"steps": self.steps, "width": self._width, "sums": sums}
 
     def load(self, state: State) -> None:
         """Restores a result of `state()`."""
         self.steps, self._width = int(state["steps"]), int(state["width"])
-        self._sums = {int(end): (float(total), int(count)) for end, total, count in state["sums"]}
+        self._sums = {int(end): (float(total), int(count)) for end, total, count in np.array(state["sums"]).tolist()}

@@ -109,7 +109,7 @@ def _train(first: Instance, jobs: Sequence[Training], stack: Stack) -> list[list
 def _sample(first: Instance, jobs: Sequence[Sampling], stack: Stack) -> Any:
     """Returns the samples of all modules, `[players, n, *shape]`."""
     streams = _Streams(first, jobs)
-    chunks = zip(*(job.chunks() for job in jobs), strict=True)
+    chunks = zip(*(job.chunks(first.most_sampled) for job in jobs), strict=True)
     parts = [stack.sample(streams.samples, streams.seeds, first.tensor(np.array(chunk)))[0] for chunk in chunks]
     drawn = np.concatenate(list(map(as_array, parts)), axis=1)
     if not np.isfinite(drawn).all():

@@ -5,7 +5,6 @@ from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import Any, NamedTuple, final
 
-import numpy as np
 import torch
 from numpy.typing import NDArray
 from torch import Tensor
@@ -129,15 +128,14 @@ class _AdamStates(HeldStates):
         self._row = row
         self._parameters = parameters
 
-    def moments(self) -> dict[Tensor, Moments]:
-        """Returns a copy of the state of each parameter."""
+    def arrays(self) -> dict[Tensor, Moments]:
+        """Returns views of the state of each parameter."""
         row = self._row
         steps, *tables = self._population.arrays
-        moments: dict[Tensor, Moments] = {}
-        for parameter, step, table in zip(self._parameters, steps[row], tables, strict=True):
-            mean, square = np.array(table[1:, row])
-            moments[parameter] = {"step": np.array(step), "exp_avg": np.asarray(mean), "exp_avg_sq": np.asarray(square)}
-        return moments
+        return {
+            parameter: {"step": steps[row, k, ...], "exp_avg": table[1, row, ...], "exp_avg_sq": table[2, row, ...]}
+            for k, (parameter, table) in enumerate(zip(self._parameters, tables, strict=True))
+        }
 
     def __getitem__(self, parameter: Tensor) -> dict[str, Tensor]:
         for k, own in enumerate(self._parameters):

@@ -11,7 +11,7 @@ from torch import Tensor
 from torch.optim.adam import adam
 
 from ...protocol import State
-from ..tensors import as_array
+from ..tensors import viewed_as_array
 
 EPS = 1e-8
 
@@ -25,8 +25,8 @@ class HeldStates(Mapping[Tensor, dict[str, Tensor]]):
     """The `Adam.state` of parameters whose moments another object holds."""
 
     @abstractmethod
-    def moments(self) -> dict[Tensor, Moments]:
-        """Returns a copy of the state of each parameter, without creating its tensors."""
+    def arrays(self) -> dict[Tensor, Moments]:
+        """Returns views of the state of each parameter, without creating its tensors."""
 
 
 @final
@@ -90,10 +90,7 @@ class Adam:
 
     def moments(self) -> list[Moments | None]:
         """Returns the state of each parameter as arrays, or None for a parameter that has none."""
-        if isinstance(self.state, HeldStates):
-            return list(map(self.state.moments().get, self.parameters))
-        states = map(self.state.get, self.parameters)
-        return [{key: as_array(one) for key, one in state.items()} if state else None for state in states]
+        return [None if own is None else {key: one.copy() for key, one in own.items()} for own in self._arrays()]
 
     def load_moments(self, moments: Sequence[Moments | None]) -> None:
         """Restores a result of `moments`."""
@@ -107,7 +104,7 @@ class Adam:
 
         For a small network, it is written several times as fast as the `moments`.
         """
-        moments = {k: own for k, own in enumerate(self.moments()) if own is not None}
+        moments = {k: own for k, own in enumerate(self._arrays()) if own is not None}
         arrays = [own[key] for own in moments.values() for key in _KEYS]
         values: list[Any] = [one.ravel().view(one.real.dtype) if one.dtype.kind == "c" else one for one in arrays]
         return {"used": list(moments), "values": np.concatenate(values or [[]], axis=None)}
@@ -118,6 +115,13 @@ class Adam:
         parts = torch.split(torch.tensor(saved["values"]), [one.numel() for one in tensors])
         for one, part in zip(tensors, parts, strict=True):
             one.copy_(part.view_as(one))
+
+    def _arrays(self) -> list[Moments | None]:
+        """Returns the `moments`, which may be views."""
+        if isinstance(self.state, HeldStates):
+            return list(map(self.state.arrays().get, self.parameters))
+        states = map(self.state.get, self.parameters)
+        return [{key: viewed_as_array(one) for key, one in state.items()} if state else None for state in states]
 
     def _tensors(self, indices: Sequence[int]) -> list[Tensor]:
         states = [self.state_of(self.parameters[k]) for k in indices]

@@ -8,12 +8,14 @@ Source: Steele, Lea & Flood, *Fast splittable pseudorandom number generators*, 2
 import math
 from collections.abc import Sequence
 
+import numpy as np
 import torch
+from numpy.typing import NDArray
 from torch import Tensor
 
 _INCREMENT = 0x9E3779B97F4A7C15 - 2**64
-_FIRST_FACTOR = 0xBF58476D1CE4E5B9 - 2**64
-_SECOND_FACTOR = 0x94D049BB133111EB - 2**64
+_ROUNDS = (30, 0xBF58476D1CE4E5B9 - 2**64), (27, 0x94D049BB133111EB - 2**64), (31, 1)
+"""The shift and the factor of each round of the hash."""
 
 PRECISION = {torch.float32: 24, torch.float64: 53}
 """The number of random bits in a float of each type."""
@@ -27,11 +29,12 @@ def random_bits(seed: int | Tensor, start: int, shape: Sequence[int]) -> Tensor:
     >>> hex(random_bits(0, 0, (2,))[1].item())
     '0x6e789e6aa1b965f4'
     """
-    positions = torch.arange(start + 1, start + 1 + math.prod(shape), device="cpu")
-    bits = positions.view(tuple(shape)).mul_(_INCREMENT) + seed
-    _mix_in_high_bits(bits, 30).mul_(_FIRST_FACTOR)
-    _mix_in_high_bits(bits, 27).mul_(_SECOND_FACTOR)
-    return _mix_in_high_bits(bits, 31)
+    positions = np.arange(start + 1, start + 1 + math.prod(shape), dtype=np.int64) * _INCREMENT
+    if isinstance(seed, Tensor):
+        bits = _mixed(torch.from_numpy(positions) + seed)
+    else:  # The same operations are faster in NumPy.
+        bits = torch.from_numpy(_mixed(positions + seed))
+    return bits.view(tuple(shape))
 
 
 def as_uniform(bits: Tensor, dtype: torch.dtype) -> Tensor:
@@ -47,6 +50,11 @@ def as_normal(bits: Tensor, dtype: torch.dtype) -> Tensor:
     return between_minus_one_and_one.erfinv().mul_(math.sqrt(2))
 
 
-def _mix_in_high_bits(bits: Tensor, shift: int) -> Tensor:
-    # Torch shifts only signed integers, so the copies of the sign bit are masked.
-    return bits.bitwise_xor_((bits >> shift).bitwise_and_((1 << 64 - shift) - 1))
+def _mixed[Bits: (Tensor, NDArray[np.int64])](bits: Bits) -> Bits:
+    for shift, factor in _ROUNDS:
+        high = bits >> shift
+        high &= (1 << 64 - shift) - 1  # Torch shifts only signed integers, which copies the sign bit.
+        bits ^= high
+        if factor != 1:
+            bits *= factor
+    return bits

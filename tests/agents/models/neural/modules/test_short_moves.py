@@ -118,3 +118,12 @@ def test_the_jobs_and_the_rows_of_a_player_do_not_depend_on_the_others(space, ha
         drawn = np.random.default_rng(move).random((7, 5, *together[0].rows.shape), np.float32)
         expected = [decoded([alone[k]], [samplings[k]], drawn[k : k + 1])[0] for k in range(7)]
         assert decoded(together, samplings, drawn) == expected
+
+
+def test_a_move_that_picks_many_large_rows_encodes_each_row_once():
+    space = Space((Variable("x", "real", (32, 32)),))
+    jobs = Jobs(space, None, RowArray(space, None), Schedule(64, 5, None, 0.1))
+    sources = [Source(space.batch({"x": np.full((n, 32, 32), 1 / n)}), 0.5) for n in (1, 4)]
+    (job,) = trainings([jobs.order(sources, np.random.default_rng(0), 500, is_first=False)])
+    assert np.bincount(job.minibatches.ravel()).tolist() == [160, 40, 40, 40, 40]
+    assert job.rates == jobs.schedule.rates(5, 500)

@@ -17,7 +17,7 @@ import psutil
 
 from nashgossip.runners import Run
 
-from .small_vae import cost_of, play_on_ray
+from .small_vae import ENGINES, cost_of, play
 
 
 def events(run: Path, journal: str, name: str) -> list[dict]:
@@ -48,8 +48,8 @@ def main() -> None:
 
     with tempfile.TemporaryDirectory() as folder:
         run = Path(folder, "run")
-        settings = {"cluster.on_failure": "restart"}
-        cost = cost_of(lambda: play_on_ray(asked.players, asked.rounds, str(run), settings), kill_halfway)
+        settings = ENGINES["ray"] | {"cluster.on_failure": "restart"}
+        cost = cost_of(lambda: play(asked.players, asked.rounds, str(run), settings), kill_halfway)
         rollbacks = events(run, "laboratory", "taken back")
         moves = Run.existing(run).summary["moves"]
     if not rollbacks or moves != asked.players * asked.rounds:

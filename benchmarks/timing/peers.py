@@ -1,13 +1,13 @@
-"""Times the same work in a hand-written loop, in nashgossip on Ray, and in Flower's simulation on Ray.
+"""Times the same work in a hand-written loop, on three engines of nashgossip, and in Flower's simulation on Ray.
 
     python -m venv flower && flower/bin/pip install torch psutil "flwr[simulation]"
     python -m benchmarks.timing.peers --flower flower/bin/python [--players 100] [--rounds 20]
 
-`small_vae.py` describes the work. Each player opens with a step on its private rows, and then moves once per round.
-Both frameworks get two actors. Flower's clients cannot send to each other, so its server passes the rows on, and each
-client keeps its weights and its optimiser in its context. Only nashgossip saves checkpoints, stores the models and
-measures convergence. The times include the start of Ray and the imports of the framework, but not the import of torch
-in the first process.
+`small_vae.py` describes the work. Each player opens with a step on its private rows, and then moves once per round. On
+`virtual`, moves take exponential times. On Ray, both frameworks get two actors. Flower's clients cannot send to each
+other, so its server passes the rows on, and each client keeps its weights and its optimiser in its context. Only
+nashgossip saves checkpoints, stores the models and measures convergence. The times include the start of Ray and the
+imports of the framework, but not the import of torch in the first process.
 """
 
 import argparse
@@ -22,7 +22,7 @@ from typing import Any
 
 import torch
 
-from .small_vae import VAE, cost_of, move, play_on_ray, private_rows
+from .small_vae import ENGINES, VAE, cost_of, move, play, private_rows
 
 
 def loop(players: int, rounds: int) -> None:
@@ -35,10 +35,10 @@ def loop(players: int, rounds: int) -> None:
         sent = [move(models[k], optimisers[k], rows[k], from_neighbours(sent, k)) for k in range(players)]
 
 
-def nashgossip(players: int, rounds: int) -> None:
+def nashgossip(engine: str, players: int, rounds: int) -> None:
     """Plays with `run_data`."""
     with tempfile.TemporaryDirectory() as folder:
-        play_on_ray(players, rounds, f"{folder}/run", {})
+        play(players, rounds, f"{folder}/run", ENGINES[engine])
 
 
 def flower(players: int, rounds: int) -> None:
@@ -101,7 +101,7 @@ def run_without_telemetry(command: list[str]) -> subprocess.CompletedProcess[str
 
 def main() -> None:
     """Runs each program in a separate process, and prints a line for each."""
-    programs = {"loop": loop, "nashgossip": nashgossip, "flower": flower}
+    programs = {"loop": loop, **{engine: partial(nashgossip, engine) for engine in ENGINES}, "flower": flower}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--flower", type=os.path.abspath, help="the Python of an environment with flwr")
     parser.add_argument("--players", type=int, default=100)
@@ -111,7 +111,8 @@ def main() -> None:
     if asked.only:
         print(f"{asked.only}: {cost_of(partial(programs[asked.only], asked.players, asked.rounds))}")
         return
-    for name, python in zip(programs, (sys.executable, sys.executable, asked.flower), strict=True):
+    for name in programs:
+        python = asked.flower if name == "flower" else sys.executable
         if python is not None:
             sizes = [f"--players={asked.players}", f"--rounds={asked.rounds}"]
             ended = run_without_telemetry([python, "-m", "benchmarks.timing.peers", f"--only={name}", *sizes])

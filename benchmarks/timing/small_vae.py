@@ -17,6 +17,11 @@ from torch import Tensor, nn
 
 WIDTH, ROWS, BATCH, OWN = 16, 50, 32, 10
 SAMPLING_S = 0.5
+ENGINES: dict[str, dict[str, Any]] = {
+    "rounds": {"play.runner": "rounds"},
+    "virtual": {"play.runner": "virtual", "network.compute.kind": "exponential"},
+    "ray": {"play.runner": "ray", "play.mode": "synchronous", "play.workers": 2},
+}
 
 
 class VAE(nn.Module):
@@ -52,8 +57,8 @@ def move(model: VAE, optimiser: torch.optim.Optimizer, own: Tensor, received: Se
         return model.sample(BATCH)
 
 
-def play_on_ray(players: int, rounds: int, out: str, settings: dict[str, Any]) -> None:
-    """Plays the game in two Ray actors, without evaluation rows, training alone or a report."""
+def play(players: int, rounds: int, out: str, settings: dict[str, Any]) -> None:
+    """Plays the game with one of the `ENGINES` in `settings`, without evaluation rows, training alone or a report."""
     import nashgossip as ng  # The environment of Flower lacks it.
 
     settings = {
@@ -61,9 +66,6 @@ def play_on_ray(players: int, rounds: int, out: str, settings: dict[str, Any]) -
         "model.options": {"steps": 1, "warmup": 1, "batch": BATCH},
         "data.holdout": 0,
         "data.test_share": 0,
-        "play.runner": "ray",
-        "play.mode": "synchronous",
-        "play.workers": 2,
         "play.moves": rounds,
         "play.samples": BATCH,
         "play.measure": 0,

@@ -228,10 +228,11 @@ def _with_data(ready: Prepared, data: PreparedData | None) -> Prepared:
 def _clock_notes(engine: BaseEngine) -> list[str]:
     if not isinstance(engine, Cluster):
         return []
+    promise = "with the same results on any number of processes, up to rounding"
     if engine.traits.simulated:
-        return ["playing in simulated time (play.clock), with the same results on any number of processes"]
+        return [f"playing in simulated time (play.clock), {promise}"]
     if engine.mode == "synchronous":
-        return ["playing in rounds in real time (play.clock), with the same results on any number of processes"]
+        return [f"playing in rounds in real time (play.clock), {promise}"]
     return ["playing in real time (play.clock)"]
 
 

@@ -49,7 +49,7 @@ def main() -> None:
     out.mkdir(parents=True, exist_ok=True)
     (out / "accuracy.pdf").unlink(missing_ok=True)
     guide = python_blocks("docs/tutorials/first-study.md")
-    (module,) = (code for code in python_blocks("README.md") if "nn.Module" in code)
+    (module,) = (code for code in python_blocks("README.md") if "class Mixture(" in code)
     lines = len("".join(guide).splitlines())
     assert lines <= MOST_LINES, f"the guide has {lines} lines of code, expected at most {MOST_LINES}"
     cells = [(BEFORE, 0), *((code, code.count("plt.subplots")) for code in guide), *AFTER]

@@ -13,16 +13,16 @@ from .....games.exchange.moments import Extent
 from .....games.model_hooks import Computation, TamesOutliers, implements
 from .....games.model_traits import ModelTags, building_on_cpu
 from ...describing.description import Description
-from ...protocol import Source, State, contributing, require_at_least
-from ...seeding import draw_seed, seeded_for
+from ...protocol import Source, State, require_at_least
+from ...seeding import seeded_for
 from ...wrapping.flat_rows import completed
 from ..population.member import Task
 from ..tensors import as_array
-from ..trainer.errors import LossError
 from . import contract, side_by_side
 from .design import Design
 from .exchanged import exchanged_tensors
-from .jobs import Jobs, Order, Sampling, Training, decoded, trainings
+from .jobs import Jobs, trainings
+from .learner import Learner
 from .loss_history import LossHistory
 from .placing import Placed
 from .rows import RowArray, TokenArray
@@ -187,6 +187,7 @@ class ModuleModel:
         )
         self._stacked_kind = batch, rows.shape, is_conditional, threads
         self._placed = Placed(design, seed, self._requested_device)
+        self._learner = Learner(self._placed, self._jobs, self._history, anew)
         self._exchanged_names: set[str] | None = None
         if tries:
             self._placed.tried(try_module)
@@ -212,12 +213,12 @@ class ModuleModel:
             MemoryLimitError: memory ran out.
             ValueError: the module has created parameters or other objects that could not be trained or stored.
         """
-        if (order := self._order(sources, rng)) is not None:
-            self._train(*trainings([order]))
+        if (order := self._learner.order(sources, rng)) is not None:
+            self._learner.train(*trainings([order]))
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """Samples n new rows."""
-        return self._sample(self._jobs.sampling(n, rng))
+        return self._learner.sample(self._jobs.sampling(n, rng))
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Returns complete rows, whose missing variables are those of a near one among 1,000 generated rows."""
@@ -243,34 +244,7 @@ class ModuleModel:
         self._history.load(state["losses"])
 
     def _generate_classes(self, batch: Batch, rng: np.random.Generator) -> Batch:
-        return self._sample(self._jobs.sampling(batch, rng))
-
-    def _order(self, sources: Sequence[Source], rng: np.random.Generator) -> Order | None:
-        """Returns the order of a move, or None if there are no rows."""
-        sources = contributing(sources)
-        if not sources:
-            return None
-        if self._anew:
-            self._placed.restart(draw_seed(rng))
-        taken = self._history.steps
-        return self._jobs.order(sources, rng, taken, is_first=self._anew or not taken)
-
-    def _train(self, job: Training) -> None:
-        self._record(job, self._placed.call(lambda instance: instance.train(job)))
-        if not job.taken:  # What cannot be stored must not surface only at the end of a run.
-            self._placed.instance.state()
-
-    def _record(self, job: Training, losses: Mapping[int, float]) -> None:
-        self._placed.instance.member.has_played = True
-        self._history.add(losses, job.size)
-
-    def _sample(self, job: Sampling, *, is_alone: bool = True) -> Batch:
-        if not job.size:
-            return self.space.empty()
-        drawn = self._placed.call(lambda instance: instance.sample(job, is_alone=is_alone))
-        if not np.isfinite(drawn).all():
-            raise LossError(f"the samples are not finite after step {self._history.steps}; reduce the learning rate")
-        return decoded([self._jobs], [job], drawn[None])[0]
+        return self._learner.sample(self._jobs.sampling(batch, rng))
 
     # --- calls of many models -----------------------------------------------------------------------------------------
 
@@ -289,7 +263,7 @@ class ModuleModel:
         task: Task = "training" if method == "learn" else "sampling"
         run = side_by_side.run_in_threads if self.kind == _SIDE_BY_SIDE else run_in_stacks
         with seeded_for(self):
-            return run(task, models, requests)
+            return run(task, [model._learner for model in models], requests)
 
     # --- the exchange of parameters -----------------------------------------------------------------------------------
 

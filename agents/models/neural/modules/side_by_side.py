@@ -9,7 +9,7 @@ the modules are restored, and are called one after another from then on.
 from collections.abc import Hashable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from typing import TYPE_CHECKING, Any, final
+from typing import Any, final
 
 import numpy as np
 
@@ -23,9 +23,7 @@ from ..trainer.errors import outcome
 from ..trainer.kernels import parallel_calls
 from .instance import Instance
 from .jobs import Sampling, Training, trainings
-
-if TYPE_CHECKING:
-    from .model import ModuleModel
+from .learner import Learner
 
 _CALLS_PER_THREAD = 4
 """The calls of a thread between two checks of the global generators. Their modules keep a copy of their state."""
@@ -39,13 +37,13 @@ def is_possible(instance: Instance) -> bool:
 
 
 def run_in_threads(
-    task: Task, models: Sequence[ModuleModel], requests: Sequence[tuple[Any, ...]]
+    task: Task, learners: Sequence[Learner], requests: Sequence[tuple[Any, ...]]
 ) -> Iterator[tuple[Any] | None]:
-    """Calls the models side by side, and yields their answers in order; see `Batchable.at_once`."""
-    players = players_waited_for() or range(len(models))
-    calls = list(map(partial(_Call, task), players, models, requests, strict=True))
+    """Calls the modules side by side, and yields their answers in order; see `Batchable.at_once`."""
+    players = players_waited_for() or range(len(learners))
+    calls = list(map(partial(_Call, task), players, learners, requests, strict=True))
     threads = min(_threads_for(call.instance) for call in calls)
-    with seeded_for(models[0]):
+    with seeded_for(learners[0]):
         _admit(calls)
     return (answer for block in blocks_of(calls, _CALLS_PER_THREAD * threads) for answer in _answers(block, threads))
 
@@ -56,14 +54,14 @@ def _threads_for(instance: Instance) -> int:
 
 @final
 class _Call:
-    """One call of a model, which is first attempted in a thread."""
+    """One call of a module, which is first attempted in a thread."""
 
-    def __init__(self, task: Task, player: Hashable, model: ModuleModel, request: tuple[Any, ...]) -> None:
+    def __init__(self, task: Task, player: Hashable, learner: Learner, request: tuple[Any, ...]) -> None:
         self.task = task
-        self.instance = model._placed.instance
+        self.instance = learner.placed.instance
         self.job: Training | Sampling | Exception | None = None
         self._player = player
-        self._model = model
+        self._learner = learner
         self._request = request
         self._before: State | None = None
         self._result: Any = None
@@ -76,7 +74,7 @@ class _Call:
 
     def attempt(self) -> None:
         """Computes the job beside others."""
-        with WaitingFor(lambda: [self._player], self._model):
+        with WaitingFor(lambda: [self._player], self._learner):
             self.prepare()
             if isinstance(self.job, Training | Sampling) and self.instance.may_run_beside_others[self.task]:
                 self._result = outcome(partial(self._compute, self.job))
@@ -84,35 +82,35 @@ class _Call:
 
     def answer(self, *, has_used_generators: bool) -> Any:
         """Returns the result of the attempt if that is valid, or else that of a call alone, or the error."""
-        model = self._model
+        learner = self._learner
         job = self.job
         before = self._before
         self.job = self._before = None  # Both can be large.
         if not isinstance(job, Training | Sampling):
             return job
         if self._has_run and not has_used_generators and not isinstance(self._result, Exception):
-            return model._record(job, self._result) if isinstance(job, Training) else self._result
+            return learner.record(job, self._result) if isinstance(job, Training) else self._result
         if before is not None:
-            model._placed.restart(self.instance.seed, before)
-        model._placed.instance.may_run_beside_others[self.task] = False
-        with WaitingFor(lambda: [self._player], model):
-            return outcome(partial(model._train, job) if isinstance(job, Training) else partial(model._sample, job))
+            learner.placed.restart(self.instance.seed, before)
+        learner.placed.instance.may_run_beside_others[self.task] = False
+        with WaitingFor(lambda: [self._player], learner):
+            return outcome(partial(learner.train, job) if isinstance(job, Training) else partial(learner.sample, job))
 
     def _new_job(self) -> Training | Sampling | None:
         if self.task == "sampling":
-            return self._model._jobs.sampling(*self._request)
-        order = self._model._order(*self._request)
+            return self._learner.jobs.sampling(*self._request)
+        order = self._learner.order(*self._request)
         return None if order is None else trainings([order])[0]
 
     def _compute(self, job: Training | Sampling) -> Any:
         if isinstance(job, Sampling):
-            return self._model._sample(job, is_alone=False)
+            return self._learner.sample(job, is_alone=False)
         self._before = self.instance.state()
         return self.instance.train(job, is_alone=False)
 
 
 def _answers(calls: Sequence[_Call], threads: int) -> list[tuple[Any]]:
-    with seeded_for(calls[0]._model), seeded_globals(0):
+    with seeded_for(calls[0]._learner), seeded_globals(0):
         random_states = global_states()
         _attempt(calls, threads)
         has_used_generators = global_states() != random_states

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 import torch
@@ -17,46 +17,44 @@ from ..tensors import as_array
 from ..trainer.errors import LossError, outcome
 from .instance import FEWEST_STACKED, Instance
 from .jobs import Sampling, Training, decoded, trainings
+from .learner import Learner
 from .randomness.draws import Draws
-
-if TYPE_CHECKING:
-    from .model import ModuleModel
 
 _VALUES_PER_STACK = 2**21
 """The number of weights and of values in the rows of one call up to which modules share a stack."""
 
 
 def run_in_stacks(
-    task: Task, models: Sequence[ModuleModel], requests: Sequence[tuple[Any, ...]]
+    task: Task, learners: Sequence[Learner], requests: Sequence[tuple[Any, ...]]
 ) -> list[tuple[Any] | None]:
     """Trains or samples the modules of which 16 or more are alike; see `Batchable.at_once`."""
-    answers: list[tuple[Any] | None] = [None] * len(models)
-    if len(models) < FEWEST_STACKED:
+    answers: list[tuple[Any] | None] = [None] * len(learners)
+    if len(learners) < FEWEST_STACKED:
         return answers
-    instances = [model._placed.instance for model in models]
-    orders = [_order_of(task, model, *request) for model, request in zip(models, requests, strict=True)]
+    instances = [learner.placed.instance for learner in learners]
+    orders = [_order_of(task, learner, *request) for learner, request in zip(learners, requests, strict=True)]
     for (_, size), alike in _alike(task, instances, orders).items():
         if len(alike) < FEWEST_STACKED:
             continue
         for parts in parts_of([instances[k].member for k in alike], _widest(task, instances[alike[0]], size)):
             stacks = [[alike[k] for k in part] for part in parts]
-            jobs = [_jobs_of(task, [models[k] for k in stack], [orders[k] for k in stack]) for stack in stacks]
+            jobs = [_jobs_of(task, [learners[k] for k in stack], [orders[k] for k in stack]) for stack in stacks]
             works = [_work(task, [instances[k] for k in stack], own) for stack, own in zip(stacks, jobs, strict=True)]
             finish = _finish_training if task == "training" else _finish_sampling
             for stack, own, results in zip(stacks, jobs, run_stacks(task, works), strict=True):
-                for k, answer in zip(stack, finish([models[k] for k in stack], own, results), strict=True):
+                for k, answer in zip(stack, finish([learners[k] for k in stack], own, results), strict=True):
                     answers[k] = (answer,)
     return answers
 
 
-def _order_of(task: Task, model: ModuleModel, what: Any, rng: np.random.Generator) -> tuple[int, Any]:
+def _order_of(task: Task, learner: Learner, what: Any, rng: np.random.Generator) -> tuple[int, Any]:
     """Returns the number of steps or rows of a call, which is 0 if it is not stacked, and what its job is made from."""
     if task == "training":
-        order = model._order(what, rng)
+        order = learner.order(what, rng)
         return (0 if order is None else order.size), order
     if isinstance(what, Batch):
         return len(what), (what, rng)
-    return (0 if model._jobs.shares is None else what), (what, rng)
+    return (0 if learner.jobs.shares is None else what), (what, rng)
 
 
 def _alike(task: Task, instances: Sequence[Instance], orders: Sequence[tuple[int, Any]]) -> dict[Any, list[int]]:
@@ -72,10 +70,10 @@ def _widest(task: Task, instance: Instance, size: int) -> int:
     return max(_VALUES_PER_STACK // values, FEWEST_STACKED)
 
 
-def _jobs_of(task: Task, models: Sequence[ModuleModel], orders: Sequence[tuple[int, Any]]) -> list[Any]:
+def _jobs_of(task: Task, learners: Sequence[Learner], orders: Sequence[tuple[int, Any]]) -> list[Any]:
     if task == "training":
         return trainings([order for _, order in orders])
-    return [model._jobs.sampling(*request) for model, (_, request) in zip(models, orders, strict=True)]
+    return [learner.jobs.sampling(*request) for learner, (_, request) in zip(learners, orders, strict=True)]
 
 
 def _work(task: Task, instances: Sequence[Instance], jobs: Sequence[Any]) -> Work:
@@ -138,20 +136,20 @@ class _Streams:
         return [samples]
 
 
-def _finish_training(models: Sequence[ModuleModel], jobs: Sequence[Training], losses: Any) -> list[Any]:
+def _finish_training(learners: Sequence[Learner], jobs: Sequence[Training], losses: Any) -> list[Any]:
     """Records the losses of a stack, or trains each module alone if there are none. Returns the errors, or None."""
     if losses is None:
-        return [outcome(partial(model._train, job)) for model, job in zip(models, jobs, strict=True)]
-    for model, job, own in zip(models, jobs, losses, strict=True):
-        model._placed.instance.complete(may_create=False)
-        model._record(job, dict(enumerate(own, job.taken + 1)))
-    return [None] * len(models)
+        return [outcome(partial(learner.train, job)) for learner, job in zip(learners, jobs, strict=True)]
+    for learner, job, own in zip(learners, jobs, losses, strict=True):
+        learner.placed.instance.complete(may_create=False)
+        learner.record(job, dict(enumerate(own, job.taken + 1)))
+    return [None] * len(learners)
 
 
-def _finish_sampling(models: Sequence[ModuleModel], jobs: Sequence[Sampling], drawn: Any) -> list[Any]:
+def _finish_sampling(learners: Sequence[Learner], jobs: Sequence[Sampling], drawn: Any) -> list[Any]:
     """Returns the rows of each module, or its error. They are sampled alone unless the stack has drawn valid ones."""
     if drawn is not None:
-        batches = outcome(partial(decoded, [model._jobs for model in models], jobs, drawn))
+        batches = outcome(partial(decoded, [learner.jobs for learner in learners], jobs, drawn))
         if not isinstance(batches, Exception):
             return batches
-    return [outcome(partial(model._sample, job)) for model, job in zip(models, jobs, strict=True)]
+    return [outcome(partial(learner.sample, job)) for learner, job in zip(learners, jobs, strict=True)]

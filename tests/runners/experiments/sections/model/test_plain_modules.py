@@ -66,7 +66,7 @@ def test_default_players_keep_their_settings_beside_a_module():
 
 def test_options_go_to_the_constructor_or_to_the_training():
     model = prepared({"kind": partial(Autoencoder, latent=3), "options": {"batch": 7}}).game.specs[0].model()
-    assert (model.network.latent, model._jobs._schedule.batch) == (3, 7)
+    assert (model.network.latent, model._jobs.schedule.batch) == (3, 7)
     with pytest.raises(ValueError, match=r"'latnet'.*latent"):
         prepared({"kind": Autoencoder, "options": {"latnet": 3}})
 
@@ -77,7 +77,7 @@ def test_short_moves_of_an_experiment_share_a_schedule():
     model = spec.model()
     for move in range(2):
         model.learn([Source(spec.parts[0], 1.0)], np.random.default_rng(move))
-    assert model._jobs._schedule.rate(0, 1, model._history.steps) == pytest.approx(0.003)
+    assert model._jobs.schedule.rate(0, 1, model._history.steps) == pytest.approx(0.003)
 
 
 def test_an_experiment_gives_each_channel_its_own_range():

@@ -74,8 +74,8 @@ def mean_parameters(player: Player) -> Array | None:
     Raises:
         ModelError: the model failed.
     """
-    family = getattr(player.model, "family", None)
-    if _is_partial(type(family)) and not isinstance(player.model, Tabulated):
+    family_class: type = type(getattr(player.model, "family", None))
+    if _is_partial(family_class) and not isinstance(player.model, Tabulated):
         return None
     try:  # `model_failures` would take longer than the rest of this function
         mean: Array | None = getattr(player.model, "mean_parameters", None)

@@ -192,7 +192,7 @@ class ClosedForm:
         """
         response: Array
         if not self.verifiers:
-            response = self.listening @ mu
+            response = np.asarray(self.listening @ mu)
             response += self._anchored
             return response
         response = self._anchored.copy()

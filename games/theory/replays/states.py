@@ -1,6 +1,6 @@
 """The means and the noise of players, memories and messages, to which a replay applies the moves."""
 
-from collections.abc import Hashable, Iterator
+from collections.abc import Iterator
 from typing import Any, final
 
 import numpy as np
@@ -96,7 +96,7 @@ class ReplayStates:
         self._row = np.full(len(self._readers), -1, np.int32)  # of each message
         self._written = np.append(np.zeros(len(self._readers), bool), True)  # The last stands for "no message".
         self._free = list(range(fixed, fixed + 2 * n))
-        self._last_anchored: tuple[Hashable, Array] | None = None
+        self._last_anchored: tuple[object, Array] | None = None
 
     def follow(self, records: Integers) -> Iterator[tuple[Integers, Integers]]:
         """Applies all logged moves, and pauses whenever players reach a record, a time at which metrics were recorded.

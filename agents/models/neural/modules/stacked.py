@@ -1,6 +1,6 @@
 """Expresses the calls of many small modules as the work of stacks."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Any
 
@@ -38,13 +38,25 @@ def run_in_stacks(
             continue
         for parts in parts_of([instances[k].member for k in alike], _widest(task, instances[alike[0]], size)):
             stacks = [[alike[k] for k in part] for part in parts]
-            jobs = [_jobs_of(task, [learners[k] for k in stack], [orders[k] for k in stack]) for stack in stacks]
-            works = [_work(task, [instances[k] for k in stack], own) for stack, own in zip(stacks, jobs, strict=True)]
-            finish = _finish_training if task == "training" else _finish_sampling
-            for stack, own, results in zip(stacks, jobs, run_stacks(task, works), strict=True):
-                for k, answer in zip(stack, finish([learners[k] for k in stack], own, results), strict=True):
-                    answers[k] = (answer,)
+            for k, answer in _run_at_once(task, stacks, learners, orders):
+                answers[k] = (answer,)
     return answers
+
+
+def _run_at_once(
+    task: Task, stacks: Sequence[list[int]], learners: Sequence[Learner], orders: Sequence[tuple[int, Any]]
+) -> Iterator[tuple[int, Any]]:
+    """Computes the stacks with these indices, and yields the index and the result or the error of each call."""
+    prepared = []
+    for stack in stacks:
+        own = [learners[k] for k in stack]
+        jobs = outcome(partial(_jobs_of, task, own, [orders[k] for k in stack]))
+        if not isinstance(jobs, Exception):  # Otherwise separate calls raise it again, with the name of its player.
+            prepared.append((stack, own, jobs))
+    works = [_work(task, [learner.placed.instance for learner in own], jobs) for _, own, jobs in prepared]
+    finish = _finish_training if task == "training" else _finish_sampling
+    for (stack, own, jobs), results in zip(prepared, run_stacks(task, works), strict=True):
+        yield from zip(stack, finish(own, jobs, results), strict=True)
 
 
 def _order_of(task: Task, learner: Learner, what: Any, rng: np.random.Generator) -> tuple[int, Any]:
@@ -96,7 +108,7 @@ def _train(first: Instance, jobs: Sequence[Training], stack: Stack) -> list[list
     streams = _Streams(first, jobs)
     losses = []
     for rows, step_rates in zip(minibatches.unbind(1), rates.unbind(1), strict=True):
-        minibatch = [values.index_select(0, rows.flatten()).unflatten(0, rows.shape) for values in (x, y)]
+        minibatch = [values.index_select(0, rows.flatten()).view(*rows.shape, *values.shape[1:]) for values in (x, y)]
         losses.append(stack.descend(streams.loss, streams.seeds, *minibatch, rates=step_rates))
     by_player = torch.stack(losses, dim=1)
     if not by_player.isfinite().all():

@@ -165,4 +165,5 @@ def _empty_table(parameter: Tensor, capacity: int) -> Table:
 
 def _tensor_in(table: NDArray[Any], *index: int) -> Tensor:
     """Returns a tensor in a part of an array. Unlike a view of torch, it is copied and pickled without the rest."""
-    return torch.from_numpy(table[*index, ...])
+    as_array: Any = (*index, ...)  # A scalar would be a copy.
+    return torch.from_numpy(table[as_array])

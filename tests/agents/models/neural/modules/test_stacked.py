@@ -216,6 +216,12 @@ def test_a_failure_is_that_of_one_player():
     assert torch.equal(models[4].network.centres.weight, alone[4].network.centres.weight)
 
 
+def test_rows_that_do_not_fit_are_the_failure_of_one_player():
+    odd = [Source(Space((SPACE["c"], Variable("x", "real", (5,)))).batch({"c": [0], "x": np.ones((1, 5))}), 1.0)]
+    results = call(models_of(VAE), "learn", lambda k: odd if k == 6 else sources(k), 0, together=True)
+    assert [k for k, result in enumerate(results) if isinstance(result, ModelError)] == [6]
+
+
 def test_balanced_messages_are_sampled_in_a_stack():
     models = models_of(VAE)
     call(models, "learn", sources, 0, together=True)

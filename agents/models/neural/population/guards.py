@@ -102,7 +102,7 @@ def rehearse(task: Task, member: Member, first: FirstValues, again: FirstValues)
     if watched.keeps_tensors():
         raise UnstackableError("their code keeps tensors outside the module")
     if keeps_state:
-        raise UnstackableError("their code keeps state between calls")
+        raise UnstackableError("their code keeps state between calls, or restores the global generator")
 
 
 def with_gradients(loss: Tensor, network: nn.Module) -> Values:
@@ -119,7 +119,9 @@ class _Run:
         self._task = task
         self._work = work
         checks = [member.checks[task] for member in work.members]
-        self._witness = checks.index(min(checks))
+        # A fault of `vmap` often spares the first or the last player, so the turn begins in the middle.
+        due = np.flatnonzero(np.equal(checks, min(checks)))
+        self._witness = int(due[len(due) // 2])
         witness = work.members[self._witness]
         witness.checks[task] += 1
         self._error: Exception | None = None
@@ -177,7 +179,10 @@ class _Run:
         if witness.read_layout().key != witness.layout.key:
             raise UnstackableError("their code changes an attribute")
         if not _agree(self._stack.first_values or [None], expected):
-            raise _DisagreementError("a player's values in a stack differed from those alone")
+            reason = "a player's values in a stack differed from those alone"
+            if any(member.was_stacked for member in self._work.members):
+                reason += " (earlier stacks may have too, so repeat the run with the option stacked: false)"
+            raise _DisagreementError(reason)
 
 
 def _compute(runs: Sequence[_Run]) -> None:

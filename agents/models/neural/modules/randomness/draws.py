@@ -7,6 +7,7 @@ import torch
 from torch import Tensor
 from torch.overrides import TorchFunctionMode
 
+from ...population.corrections import CORRECTIONS
 from ...population.layout import UnstackableError
 from .counter_stream import random_bits
 from .random_functions import SUBSTITUTES, UnsupportedCallError
@@ -18,6 +19,7 @@ class Draws(TorchFunctionMode):
 
     A draw is left to torch if the code names a generator, has seeded the global one, or may repeat the draw in the
     backward pass, as `torch.utils.checkpoint` does. Code that restores the global generator gets its numbers again.
+    Under `vmap`, the block also applies the `CORRECTIONS`, because a second mode would slow down every operation.
 
     Arguments:
         seed: the seed of the player's move. Under `vmap`, it is a tensor.
@@ -61,6 +63,8 @@ class Draws(TorchFunctionMode):
             raise
 
     def _result(self, func: Callable[..., Tensor], args: Sequence[Any], options: Mapping[str, Any]) -> Tensor:
+        if func in CORRECTIONS:
+            return (CORRECTIONS[func] if isinstance(self._seed, Tensor) else func)(*args, **options)
         if func is torch.empty:
             result = func(*args, **options)
             if isinstance(self._seed, Tensor):  # Distributions fill it, so it must differ between the players.
@@ -96,7 +100,7 @@ class Draws(TorchFunctionMode):
         return bits
 
 
-_WATCHED = {torch.empty, *SUBSTITUTES}
+_WATCHED = {torch.empty, *SUBSTITUTES, *CORRECTIONS}
 
 
 def _may_be_recomputed() -> bool:

@@ -12,12 +12,13 @@ from torch import nn
 from nashgossip.agents import Source
 from nashgossip.agents.deferred_calls import call_model, run_batched
 from nashgossip.agents.models.neural import ModuleModel
+from nashgossip.agents.models.neural.population.corrections import CORRECTIONS
 from nashgossip.agents.models.protocol import Request
 from nashgossip.games import Space, Variable
 
 from . import games
 from .games import GROUP
-from .ways import BETAS, SIZE, WAYS, Plain
+from .ways import BETAS, SIZE, WAYS, PadsItsTokens, Plain
 
 SPACE = Space((Variable("x", "real", (SIZE,)),))
 
@@ -133,11 +134,17 @@ class HiddenReference(Plain):
 def test_each_player_in_turn_is_compared_with_the_stack():
     models, alone = group(HiddenReference), group(HiddenReference)
     assert_same_messages(models, alone)
-    assert [one._placed.instance.member.checks["training"] for one in models[:3]] == [1, 1, 0]
+    assert [k for k, one in enumerate(models) if one._placed.instance.member.checks["training"]] == [9, 10]
     assert reasons(models) == {None}
     GAINS.update(dict.fromkeys((one.network for one in (*models, *alone)), 2.0))
     assert_same_messages(models, alone, range(2, 4))
-    assert reasons(models) == {"a player's values in a stack differed from those alone"}
+    (reason,) = reasons(models)
+    assert "differed from those alone (earlier stacks may have too" in reason
+
+
+def test_the_first_comparison_finds_a_fault_of_vmap_that_spares_the_first_player(monkeypatch):
+    monkeypatch.setitem(CORRECTIONS, nn.functional.embedding, nn.functional.embedding)
+    assert_same_messages(group(PadsItsTokens), group(PadsItsTokens))
 
 
 COUNTS = {"strong": Counter(), "weak": WeakKeyDictionary(), "id": Counter()}

@@ -148,6 +148,18 @@ class ChoosesAComponent(Plain):
 
 
 @way(stacks=True)
+class PadsItsTokens(Plain):
+    def __init__(self):
+        super().__init__()
+        self.tokens = nn.Embedding(2, 3, padding_idx=0)
+
+    def decode(self, z):
+        signs = (z > 0).long()
+        shift = self.tokens(signs[:, 0]) + functional.embedding(signs[:, 1], self.encoder.weight.T[:2], -1)
+        return self.decoder(z + shift)
+
+
+@way(stacks=True)
 class HasTransposedWeights(Plain):
     def __init__(self):
         super().__init__()

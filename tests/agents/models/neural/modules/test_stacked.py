@@ -230,7 +230,7 @@ def test_balanced_messages_are_sampled_in_a_stack():
         return [Request(k, 0, one, "generate", 10, np.random.default_rng(k)) for k, one in enumerate(models)]
 
     stacked = run_batched({one.player: partial(generate_balanced, one, may_defer=True) for one in requests()})
-    assert models[0]._placed.instance.member.checks["sampling"] == 1
+    assert sum(one._placed.instance.member.checks["sampling"] for one in models) == 1
     for (rows, weights), (alone, own_weights) in zip(stacked.values(), map(generate_balanced, requests()), strict=True):
         assert rows["c"].tolist() == [0, 0, 0, 0, 1, 1, 1, 2, 2, 2]
         assert rows["x"] == pytest.approx(alone["x"], abs=1e-4)

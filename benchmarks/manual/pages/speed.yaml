@@ -42,10 +42,11 @@ figures:
   theory-honest:
     - 'converged {sum(trials.outcome() == "converged"):.0}, failures {sum(trials.failure_reported()):.0}, disagreements {sum(trials.disagreement_reported()):.0}'
 timings:
-  python -m benchmarks.timing.many_players: 1.5 1.3 1.2 2.6 58 2.3 432 5.2 0.2
+  python -m benchmarks.timing.many_players: 45 2.3 286 5.4 0.2
+  python -m benchmarks.timing.peers --players 1000 --rounds 100: 0.37 0.54 0.55
   python -m benchmarks.timing.modules one-core: 1.04
-  python -m benchmarks.timing.peers --flower flower/bin/python: 4 0.6 22 1.8 64 2.3
-  python benchmarks/timing/foundation.py: 0.22 0.15
+  python -m benchmarks.timing.peers --flower flower/bin/python: 4 0.6 13 1.8 49 2.2
+  python benchmarks/timing/foundation.py: 0.24 0.20
   python benchmarks/timing/fleet.py: 310
   python benchmarks/timing/cluster.py costs: 73 22
   python benchmarks/timing/features.py --scales 10: 9.5 16.1 33.7 2.9 1.1 14.1 1.7 19.4 30.1 55.9 6.6 4.0 25.7 4.1 20.7 94.7 210.6 18.4 5.3 65.4 3.5 60
@@ -53,6 +54,4 @@ timings:
   python benchmarks/timing/forks.py --moves 240 --whole 1 --models trees: 38 44
   python benchmarks/cluster/sleeping_players.py: 92 82 94 88 65 44
   python benchmarks/cluster/sleeping_players.py --modes simulated --sizes equal --players-per-core 16: 87
-  python benchmarks/timing/simulated_estimate.py: 41
-  python benchmarks/timing/processes.py costs: 3.5 5.6 23 42
 constants: 5 1.47 29

@@ -21,9 +21,10 @@ from typing import Any, final
 
 from ..games import Batch
 from ..games.space import Promise
-from .message_rounding import rounded_together
-from .models.protocol import ModelError, Request, Source, WaitingFor, kind_of
+from .activity import WaitingFor
+from .models.protocol import ModelError, Request, Source, kind_of
 from .models.seeding import restoring_once
+from .packing.rounding import rounded_together
 
 
 class _Open(threading.local):

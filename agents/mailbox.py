@@ -15,7 +15,7 @@ from ..games.messages.balanced import ClassWeights
 from ..topology._support.reprs import short_repr
 from ..topology._support.values.mappings import only
 from .models.protocol import Array, State
-from .saved_rows import ByteRows, saved_rows
+from .packing.saved_rows import ByteRows, saved_rows
 from .streams import keyed_stream
 
 _MOST_EMPTY = 100

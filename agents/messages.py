@@ -17,7 +17,7 @@ from ..games.messages.encoding import Encoding, has_byte_values, pack_rows, pack
 from ..games.variables.variable import is_immutable
 from ..topology._support.reprs import short_repr
 from .mailbox import Received
-from .saved_rows import ByteRows
+from .packing.saved_rows import ByteRows
 
 _MADE = object()
 

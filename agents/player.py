@@ -21,6 +21,7 @@ from ..games.messages.encoding import is_lossy
 from ..games.messages.stratified import Stratified
 from ..games.player_spec import MAX_ROWS
 from . import parts
+from .activity import WaitingFor
 from .deferred_calls import run_batched
 from .edges import Edges, FormerNeighbour, Neighbour
 from .exchange.embedder import Embedder
@@ -32,7 +33,7 @@ from .forecast import Forecast, Work
 from .mailbox import Mailbox
 from .messages import Message
 from .models.checkpoints import checkpoint_of, restore
-from .models.protocol import GenerativeModel, ModelError, Source, State, WaitingFor, own_sources
+from .models.protocol import GenerativeModel, ModelError, Source, State, own_sources
 from .player_loops import PlayerLoop, begin_move
 from .sender import Move
 from .streams import PlayerStreams, stream

@@ -14,11 +14,11 @@ from ..games.messages.balanced import ClassWeights
 from ..games.space import with_groups
 from .forecast import Forecast, SizeOf, Work
 from .mailbox import Mailbox, Received
-from .message_rounding import Rounding
 from .messages import Message
 from .models.protocol import ModelError, State
+from .packing.rounding import Rounding
+from .packing.saved_rows import saved_rows
 from .peer_choice import PeerChoice
-from .saved_rows import saved_rows
 
 type Generated = tuple[Batch, ClassWeights | None]
 """The rows of a message, and their weights if they are balanced."""

@@ -14,19 +14,12 @@ import ray
 from numpy.typing import NDArray
 
 from ...topology import trust
+from ..activity import WaitingFor, busy_players, inactive_seconds, note_activity
 from ..exchange.embedder import embed_together
 from ..garbage import allocating_in_bulk, keep_freed_memory, space_out_collections
 from ..metrics.view_table import ViewTable, objects
 from ..metrics.views import mean_parameters, spending, view_player
-from ..models.protocol import (
-    ModelError,
-    State,
-    WaitingFor,
-    busy_players,
-    inactive_seconds,
-    limit_process_threads,
-    note_activity,
-)
+from ..models.protocol import ModelError, State, limit_process_threads
 from ..player import Player
 from ..player_loops import begin_evaluation, loop_progress
 from .asynchronous import AsynchronousPlay

@@ -9,8 +9,9 @@ from collections.abc import Callable, Hashable, Iterable
 from contextlib import suppress
 from typing import final
 
+from ..activity import note_activity
 from ..metrics.views import spending
-from ..models.protocol import kind_of, note_activity
+from ..models.protocol import kind_of
 from ..player import Player
 from .checkpointing import Checkpointer, ModelFailures
 from .host import Host

@@ -12,9 +12,9 @@ from ..exchange.rows.move_log import INCARNATION, log_restoration
 from ..garbage import allocating_in_bulk, release_freed_memory
 from ..metrics.views import privacy_spent
 from ..models.protocol import ModelError
+from ..packing.saved_rows import sharing_rows
 from ..player import Player
 from ..plugins import PluginError
-from ..saved_rows import sharing_rows
 from .host import Host
 from .plan import Failure, HostPlan
 from .synchronous import SynchronousPlay

@@ -13,11 +13,12 @@ from typing import Any, ClassVar, Protocol
 from ...games import Batch, PlayerSpec, Space
 from ...games.exchange.context import Vector
 from ...games.former_edges import IncomingWeights
+from ..activity import WaitingFor
 from ..edges import FormerNeighbour, Neighbour
 from ..forecast import Forecast, Work
 from ..mailbox import Mailbox, Received
 from ..messages import Message
-from ..models.protocol import GenerativeModel, Source, State, WaitingFor, limited_threads
+from ..models.protocol import GenerativeModel, Source, State, limited_threads
 from ..sender import Move, Speaker
 from ..streams import PlayerStreams
 from ..weighting.rules import Weighting, Weights

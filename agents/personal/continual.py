@@ -7,11 +7,12 @@ import numpy as np
 
 from ...games.specs.task import has_timed_training
 from ...topology._support.phrases import error_text
+from ..activity import note_activity
 from ..deferred_calls import flush
 from ..exchange.interface import Participant, training_of
 from ..models.neural.classification.averaged_network import AveragedNetwork
 from ..models.neural.classification.predictor import TorchPredictor
-from ..models.protocol import Source, State, note_activity, own_sources
+from ..models.protocol import Source, State, own_sources
 from ..models.seeding import draw_seed
 from ..streams import stream
 from .building import personal_model_of

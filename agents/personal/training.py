@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 from ...games import Batch
 from ...games.checks.personal_scope import personal_variables
 from ...games.personal import Personal
+from ..activity import WaitingFor, note_activity
 from ..deferred_calls import flush
 from ..exchange.parameters.fine_tuning import mixed_with_own_rows
 from ..models.encoding import Inputs
@@ -20,10 +21,8 @@ from ..models.protocol import (
     HasLogDensity,
     HasParameters,
     Source,
-    WaitingFor,
     lift_budget,
     limited_threads,
-    note_activity,
     own_sources,
     predicted_classes,
 )

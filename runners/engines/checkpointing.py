@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any, Protocol, Self, final
 
 from ...agents.garbage import allocating_in_bulk
-from ...agents.saved_rows import sharing_rows
+from ...agents.packing.saved_rows import sharing_rows
 from ..storage.checkpoints import CheckpointError, CheckpointStore, stores_in
 from ..storage.paths import RunPath
 

@@ -11,7 +11,7 @@ from typing import Any, final
 import numpy as np
 
 from ...agents import Message, ModelError
-from ...agents.saved_rows import ByteRows
+from ...agents.packing.saved_rows import ByteRows
 from ...games import Batch, Game, Space
 from ...topology._support.values.mappings import by_position
 from ..storage.checkpoints import CheckpointStore

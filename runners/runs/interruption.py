@@ -161,7 +161,7 @@ class _Watch:
 
 
 def _waiting_for() -> str:
-    from ...agents.models.protocol import busy_players  # imported late, so that `--help` starts quickly
+    from ...agents.activity import busy_players  # imported late, so that `--help` starts quickly
     from ..engines.cluster.errors import named
 
     if busy := busy_players():

@@ -14,8 +14,8 @@ import pyarrow as pa
 
 from ...agents.garbage import release_freed_memory
 from ...agents.metrics.finishing import Finishing
+from ...agents.packing.saved_rows import sharing_rows
 from ...agents.releases import draws_secret_noise_in_play
-from ...agents.saved_rows import sharing_rows
 from ...games import Game
 from ...games.privacy import PrivacyError
 from ...topology._support.phrases import error_text

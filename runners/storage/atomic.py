@@ -34,7 +34,7 @@ def whole_file(path: RunPath, *, durable: bool = True, mode: int = 0o666) -> Ite
     The folder of `path` must exist. A local file is created with the permissions `mode`, less the umask.
 
     The temporary file is synchronised to disk and renamed. Then the folder is synchronised. Without `durable`, the
-    caller must `synchronise` both, which is ten times as fast once many small files have been written.
+    caller must `synchronise` both, which is faster once many small files have been written.
 
     For a URL, the temporary file is local and is uploaded at the end. Object stores (S3, GCS, Azure) create an object
     atomically. On SFTP, SMB and similar storages, a killed process can leave a truncated file.

@@ -7,8 +7,8 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import ModelError
-from nashgossip.agents.message_rounding import Rounding, rounded_together
 from nashgossip.agents.models.protocol import Request
+from nashgossip.agents.packing.rounding import Rounding, rounded_together
 from nashgossip.games import Batch, Space, Variable
 from nashgossip.games.messages.encoding import Encoding
 
@@ -49,7 +49,7 @@ def results(answers: list[Any], encodings: list[Encoding], *, together: bool) ->
 def test_rows_and_streams_equal_those_of_separate_rounding(
     encoding: Encoding, cached_bytes: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("nashgossip.agents.message_rounding._CACHED_BYTES", cached_bytes)
+    monkeypatch.setattr("nashgossip.agents.packing.rounding._CACHED_BYTES", cached_bytes)
     answers = [(message(k),) for k in range(PLAYERS)]
     found, together = results(answers, [encoding] * PLAYERS, together=True)
     assert found == results(answers, [encoding] * PLAYERS, together=False)[0]

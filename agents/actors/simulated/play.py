@@ -8,7 +8,7 @@ from typing import Any, final
 
 from ...garbage import allocating_in_bulk
 from ...models.protocol import ModelError, State
-from ...saved_rows import sharing_rows
+from ...packing.saved_rows import sharing_rows
 from ..host import Host
 from ..plan import Failure, HostPlan, Store
 from ..side_thread import SideThread

@@ -36,7 +36,7 @@ class QueuedStep(NamedTuple):
 
 @final
 class StepQueue:
-    """Hands out the earliest step that can be computed. The queue is true if there is such a step.
+    """Returns the earliest step that can be computed. The queue is true if there is such a step.
 
     The steps of one player keep their order. While a player waits for a message, or until its last step is
     `done`, the other players go ahead.
@@ -73,11 +73,11 @@ class StepQueue:
         self._release(key)
 
     def pop(self) -> QueuedStep:
-        """Hands out the next step."""
+        """Returns the next step, which stays queued until it is `done`."""
         return heapq.heappop(self._ready)
 
     def done(self, step: Step) -> None:
-        """Removes a step that `pop` has handed out, so that the next step of its player can follow."""
+        """Removes a step that `pop` has returned, so that the next step of its player can follow."""
         entries = self._of_player[step.player]
         entries.popleft()
         if entries:

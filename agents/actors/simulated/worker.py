@@ -11,13 +11,14 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....topology._support.values.mappings import by_key
+from ...activity import WaitingFor
 from ...deferred_calls import DeferredCalls
 from ...exchange.embedder import embed_together
 from ...forecast import Outline
 from ...messages import Message
 from ...metrics.view_table import ViewTable
 from ...metrics.views import PlayerView, current_mean, view_player
-from ...models.protocol import WaitingFor, kind_of
+from ...models.protocol import kind_of
 from ...player import Player
 from ..host import Host
 from ..plan import HostPlan

@@ -8,7 +8,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from datetime import timedelta
 from typing import final
 
-from ....agents.models.protocol import LearningProgress, busy_players, steps_taken
+from ....agents.activity import LearningProgress, busy_players, steps_taken
 from ....agents.player_loops import LoopProgress, loop_progress, set_loop_progress
 from ...engines.capabilities import runner_uses
 from ...experiments.sections.play import PlaySection

@@ -15,7 +15,7 @@ from nashgossip.agents import (
     NaiveBayesModel,
     blueprints,
 )
-from nashgossip.agents.saved_rows import sharing_rows
+from nashgossip.agents.packing.saved_rows import sharing_rows
 from nashgossip.agents.weighting.guard import Guard
 from nashgossip.games import (
     Game,

@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from nashgossip.agents.models.protocol import WaitingFor
+from nashgossip.agents.activity import WaitingFor
 from nashgossip.runners.runs import interruption
 from nashgossip.runners.runs.interruption import interruptible
 

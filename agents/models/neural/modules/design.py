@@ -49,7 +49,7 @@ class Design:
         return tuple(self.known["shape"])
 
     def build(self, seed: int, device: torch.device) -> nn.Module:
-        """Returns a new module. Its constructor is only told the device, and is not run on it."""
+        """Returns a new module. Its constructor gets the device as an argument, but runs on the CPU."""
         if isinstance(self.module, nn.Module):
             return copy_network(self.module)
         filled = only({**self.known, "seed": seed, "device": device}, parameters_of(self.module))

@@ -12,7 +12,8 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor, nn
 
-from ...protocol import State, note_activity
+from ....activity import note_activity
+from ...protocol import State
 from ...seeding import has_accelerator, seeded_globals
 from ..adapting.attributes import Snapshot, decoded, encoded
 from ..adapting.moving import move_tensors

@@ -15,7 +15,8 @@ import numpy as np
 
 from .....topology._support.values.blocks import blocks_of
 from .....topology._support.values.mappings import by_key
-from ...protocol import State, WaitingFor, players_waited_for
+from ....activity import WaitingFor, players_waited_for
+from ...protocol import State
 from ...seeding import global_states, seeded_for, seeded_globals
 from ..population.guards import rehearse
 from ..population.member import Task
@@ -43,8 +44,7 @@ def run_in_threads(
     players = players_waited_for() or range(len(learners))
     calls = list(map(partial(_Call, task), players, learners, requests, strict=True))
     threads = min(_threads_for(call.instance) for call in calls)
-    with seeded_for(learners[0]):
-        _admit(calls)
+    _admit(calls)
     return (answer for block in blocks_of(calls, _CALLS_PER_THREAD * threads) for answer in _answers(block, threads))
 
 

@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from torch import Tensor
 from torch.func import vmap
 
-from ...protocol import note_activity
+from ....activity import note_activity
 from ..tensors import as_array
 from ..trainer.adam import EPS
 from .layout import UnstackableError, structure_of, with_tensors

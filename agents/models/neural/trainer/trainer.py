@@ -10,7 +10,7 @@ from typing import final
 import torch
 from torch import Tensor, nn
 
-from ...protocol import note_activity, took_step
+from ....activity import note_activity, took_step
 from ...seeding import seeded_globals
 from .adam import Adam
 from .devices import Placement

@@ -26,12 +26,12 @@ from ray.exceptions import (
 from ray.util import list_named_actors
 
 from .....agents import ModelError, PlayerActor
+from .....agents.activity import WaitingFor
 from .....agents.actors.actor import fetch_plan, find_actor, was_restarted
 from .....agents.actors.compact import Compact
 from .....agents.actors.synchronous import OutOfStepError
 from .....agents.actors.transport import LARGE
 from .....agents.garbage import allocating_in_bulk
-from .....agents.models.protocol import WaitingFor
 from .....topology._support.phrases import error_text
 from .....topology._support.user_code.pickling import why_not_pickled
 from ....storage.checkpoints import CheckpointError

@@ -5,8 +5,8 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Any, final
 
+from .....agents.activity import WaitingFor
 from .....agents.actors.simulated.play import SimulatedPlay
-from .....agents.models.protocol import WaitingFor
 from ..driver.actors import ActorPool, Lost, Rollback, all_ready
 from ..driver.failures import FailurePolicy
 from ..driver.watchdog import Watchdog

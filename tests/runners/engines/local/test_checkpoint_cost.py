@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import blueprints
-from nashgossip.agents.saved_rows import sharing_rows
+from nashgossip.agents.packing.saved_rows import sharing_rows
 from nashgossip.games import Game, Gaussian, Gossip, PlayerSpec
 from nashgossip.runners import Link, Network, run_experiment
 from nashgossip.runners.engines import checkpointing

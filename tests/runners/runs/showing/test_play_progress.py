@@ -4,7 +4,7 @@ import queue
 
 import pytest
 
-from nashgossip.agents.models.protocol import LearningProgress
+from nashgossip.agents.activity import LearningProgress
 from nashgossip.agents.player_loops import LoopProgress, begin_evaluation
 from nashgossip.runners.experiments.sections.play import PlaySection
 from nashgossip.runners.runs.showing.play_progress import RunStatus, showing_play

@@ -20,7 +20,7 @@ _WIDEST_RANGE = 2**32
 
 
 class UnsupportedCallError(Exception):
-    """Torch must draw the numbers of this call itself, or report its error. The message is a clause that says why.
+    """Torch must draw the numbers of this call itself, or report its error. The message is a clause with the reason.
 
     Unlike `UnstackableError`, it also occurs in a module that plays alone.
     """

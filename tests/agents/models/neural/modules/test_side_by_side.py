@@ -10,10 +10,11 @@ import torch
 from torch import nn
 
 from nashgossip.agents import ModelError, Source
+from nashgossip.agents.activity import busy_players
 from nashgossip.agents.deferred_calls import call_model, run_batched
 from nashgossip.agents.models.neural import ModuleModel
 from nashgossip.agents.models.neural.modules import instance, side_by_side
-from nashgossip.agents.models.protocol import Request, busy_players
+from nashgossip.agents.models.protocol import Request
 
 from ..contract.test_stacks import SPACE, move, together
 from ..contract.ways import SIZE, WAYS, Plain

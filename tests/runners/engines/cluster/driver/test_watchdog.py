@@ -8,7 +8,7 @@ from functools import partial
 
 import pytest
 
-from nashgossip.agents.models import protocol
+from nashgossip.agents import activity
 from nashgossip.agents.models.exponential_family import ExponentialFamilyModel
 from nashgossip.agents.player_loops import loop_progress, set_loop_progress
 from nashgossip.games import Game
@@ -78,7 +78,7 @@ class Hanging(Held):
 
     def learn(self, sources, rng):
         if self._fits == self._number:
-            protocol.perf_counter = lambda: time.perf_counter() + 3600
+            activity.perf_counter = lambda: time.perf_counter() + 3600
             time.sleep(300)
         self._fits += 1
         self._model.learn(sources, rng)
@@ -112,8 +112,8 @@ def test_a_queue_of_players_may_take_longer_than_the_patience(session, mode):
 
 
 def test_the_outer_player_is_busy_again_after_an_inner_call():
-    with protocol.WaitingFor(lambda: ["outer"]):
-        with protocol.WaitingFor(lambda: ["inner"]):
-            assert protocol.busy_players() == ["inner"]
-        assert protocol.busy_players() == ["outer"]
-    assert protocol.busy_players() == []
+    with activity.WaitingFor(lambda: ["outer"]):
+        with activity.WaitingFor(lambda: ["inner"]):
+            assert activity.busy_players() == ["inner"]
+        assert activity.busy_players() == ["outer"]
+    assert activity.busy_players() == []

@@ -7,11 +7,11 @@ from typing import Any, cast, final
 
 import numpy as np
 
-from ..games import Batch
-from ..games.messages.encoding import Encoding
-from ..games.messages.rounding import round_rows
-from .models.protocol import Request
-from .streams import Streams
+from ...games import Batch
+from ...games.messages.encoding import Encoding
+from ...games.messages.rounding import round_rows
+from ..models.protocol import Request
+from ..streams import Streams
 
 type _Answer = tuple[Any] | None
 """An entry of the result of `Batchable.at_once`."""

@@ -9,8 +9,8 @@ from weakref import WeakValueDictionary
 import numpy as np
 from numpy.typing import NDArray
 
-from ..games import Batch, Space
-from ..games.messages.encoding import pack_rows, unpack_rows
+from ...games import Batch, Space
+from ...games.messages.encoding import pack_rows, unpack_rows
 
 _SHARING = ContextVar("sharing_rows", default=False)
 

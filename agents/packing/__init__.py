@@ -1,0 +1,1 @@
+"""The compact forms of rows: rounded for messages, and packed for checkpoints."""

@@ -120,7 +120,17 @@ def model_factories(
         where = f"model.players.{name}.options" if own.keys() & {"kind", "options"} else "model.options"
         budget = (private or {}).get(k)
         try:
-            factory = black_box(kind, options, dataset, seed, private=budget, key=where, find=find, spaces=spaces)
+            factory = black_box(
+                kind,
+                options,
+                dataset,
+                seed,
+                private=budget,
+                key=where,
+                find=find,
+                spaces=spaces,
+                game_size=len(players),
+            )
         except PrivacyError as error:
             raise PrivacyError(f"player {players[k]}: {error}") from None
         first = firsts.setdefault((name, dataset.batch.space, dataset.label), factory)

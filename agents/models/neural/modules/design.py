@@ -25,6 +25,7 @@ class Design:
         batch: the batch size.
         threads: the number of threads per CPU operation.
         stacked: whether the module may be computed together with others.
+        game_size: the number of players in its game.
         obstacle: the reason for which the way of its training keeps the module from that, or None.
     """
 
@@ -36,6 +37,7 @@ class Design:
     batch: int
     threads: int
     stacked: bool
+    game_size: int
     obstacle: str | None
 
     @property

@@ -60,7 +60,7 @@ class Instance:
         network: the module.
         trainer: the object that runs it.
         member: its place in a population, or the reason for which it plays alone.
-        has_own_stream: whether it uses `Draws`. That depends only on the new module, and not on the other players.
+        has_own_stream: whether it uses `Draws`. That depends on the new module and the size of its game alone.
         most_sampled: the largest number of rows in one call of `sample`.
         may_run_beside_others: for each task, whether it may run in a thread beside other modules.
         is_new: whether it has neither been trained nor loaded a state.
@@ -84,17 +84,23 @@ class Instance:
         self.member = Member(self.trainer, read_layout, FEWEST_STACKED, design.obstacle)
         layout = self.member.layout_for("training")
         self._first_layout = layout
-        self.has_own_stream = layout is not None
+        self.has_own_stream = False
+        is_large = False
+        if layout is not None:
+            too_large = _size_obstacle(design, layout)
+            # The stream slows a small module that plays alone by up to a third.
+            self.has_own_stream = too_large is not None or design.game_size >= FEWEST_STACKED
+            is_large = too_large is not None and design.stacked
+            if not design.stacked:
+                self.member.obstacle = TURNED_OFF
+            elif not self.has_own_stream:
+                self.member.obstacle = f"the game has fewer than {FEWEST_STACKED} players"
+            else:
+                self.member.obstacle = too_large
         self.most_sampled = MOST_SAMPLED
         if self.has_own_stream:
             cached_rows = max(_CACHED_VALUES // math.prod(design.shape), _FEWEST_SAMPLED)
             self.most_sampled = min(cached_rows, MOST_SAMPLED)
-        is_large = False
-        if layout is not None and not design.stacked:
-            self.member.obstacle = TURNED_OFF
-        elif layout is not None:
-            self.member.obstacle = _size_obstacle(design, layout)
-            is_large = self.member.obstacle is not None
         self.may_run_beside_others: dict[Task, bool] = dict.fromkeys(("training", "sampling"), is_large)
         self.is_new = True
         self.creates: bool | None = None

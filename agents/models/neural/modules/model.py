@@ -21,6 +21,7 @@ from ..tensors import as_array
 from . import contract, side_by_side
 from .design import Design
 from .exchanged import exchanged_tensors
+from .instance import FEWEST_STACKED
 from .jobs import Jobs, trainings
 from .learner import Learner
 from .loss_history import LossHistory
@@ -101,6 +102,8 @@ class ModuleModel:
         threads: the number of threads per CPU operation.
         stacked: whether modules on the CPU may be computed together, if that is safe. 16 or more small ones then run as
             one stacked network, and large ones in parallel threads.
+        game_size: the number of players, which an experiment supplies. Below 16, a small module is never stacked, and
+            keeps torch's random numbers.
         tries: whether the constructor tries other instances of the module on noise, and discards them.
 
     Raises:
@@ -143,6 +146,7 @@ class ModuleModel:
         device: str = "auto",
         threads: int = 1,
         stacked: bool = True,
+        game_size: int = FEWEST_STACKED,
         tries: bool = True,
     ) -> None:
         require_at_least(1, threads=threads)
@@ -183,6 +187,7 @@ class ModuleModel:
             batch=batch,
             threads=threads,
             stacked=stacked,
+            game_size=game_size,
             obstacle=_obstacle(method, anew=anew),
         )
         self._stacked_kind = batch, rows.shape, is_conditional, threads

@@ -33,6 +33,7 @@ def black_box(
     key: str = "model.options",
     find: KindFinder = find_kind,
     spaces: dict[Hashable, Space] | None = None,
+    game_size: int = 1,
 ) -> ModelFactory:
     """Returns the factory of a player's black-box model, for `PlayerSpec.model`.
 
@@ -48,6 +49,7 @@ def black_box(
         find: `find_kind`, or a cached form of it.
         spaces: the spaces of earlier calls whose data sets still exist. This call adds its own. Players that share one
             space are quicker to compare, to batch and to send to an actor.
+        game_size: the number of players.
 
     Raises:
         PrivacyError: this kind cannot be trained with a privacy budget.
@@ -63,11 +65,13 @@ def black_box(
         if private is not None:
             raise PrivacyError(f"model kind {kind!r} cannot learn with a privacy budget if it has a `generator`")
         _require_generator(second, kind)
-        build = partial(black_box, dataset=dataset, seed=seed, find=find)
+        build = partial(black_box, dataset=dataset, seed=seed, find=find, game_size=game_size)
         generator = build(second["kind"], second.get("options") or {}, key=f"{key}.generator.options")
         return _pair_factory(generator, build(kind, options, key=key))
 
     arguments = _arguments(chosen, options, seed)
+    if chosen.declared and "game_size" in chosen.parameters:
+        arguments["game_size"] = game_size
     space = _space(chosen, options, dataset, {} if spaces is None else spaces)
     arguments |= _label_argument(chosen, options, dataset.label if dataset.label in space else None)
     if private is not None and not on_release:

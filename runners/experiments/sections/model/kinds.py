@@ -21,7 +21,7 @@ from ....storage.model_cache import cached_model, is_cached_name
 from ..section import ExperimentError
 from .adapters import adapted, adapted_object, module_factory
 
-_RESERVED = ("privacy", "plan", "parts", "class_label")
+_RESERVED = ("privacy", "plan", "parts", "class_label", "game_size")
 """The arguments that come from the section `privacy`, the data or the model itself, and not from options."""
 
 HUB_NAME = re.compile(r"\w[\w.-]*/\w[\w.-]*")

@@ -6,7 +6,8 @@ Source: Steele, Lea & Flood, *Fast splittable pseudorandom number generators*, 2
 """
 
 import math
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from typing import final
 
 import numpy as np
 import torch
@@ -19,6 +20,52 @@ _ROUNDS = (30, 0xBF58476D1CE4E5B9 - 2**64), (27, 0x94D049BB133111EB - 2**64), (3
 
 PRECISION = {torch.float32: 24, torch.float64: 53}
 """The number of random bits in a float of each type."""
+
+_SMALL_DRAW = 2048
+"""The size up to which the fixed cost of a draw outweighs that of its numbers."""
+
+_BLOCK = 8 * _SMALL_DRAW
+"""The numbers that are computed ahead."""
+
+_SINGLE_DRAWS = 8
+"""The draws before the first block, which would be wasted on a move of one step."""
+
+type Conversion = Callable[[Tensor, torch.dtype], Tensor]
+"""A function that turns `random_bits` into numbers of a type, each on its own."""
+
+
+@final
+class CounterStream:
+    """Reads the stream of one seed, or under `vmap` those of all players.
+
+    A module that plays alone makes many small draws. These are cut from blocks of numbers that are computed ahead.
+
+    >>> stream = CounterStream(7)
+    >>> all(stream.read(i, (3,), as_bits, torch.int64).equal(random_bits(7, i, (3,))) for i in range(20))
+    True
+    """
+
+    def __init__(self, seed: int | Tensor) -> None:
+        self._seed = seed
+        self._reads = 0
+        self._start = 0
+        self._bits: Tensor | None = None
+        self._converted: dict[tuple[Conversion, torch.dtype], NDArray[np.generic]] = {}
+
+    def read(self, start: int, shape: Sequence[int], convert: Conversion, dtype: torch.dtype) -> Tensor:
+        """Returns the converted numbers from position `start` on, in a new tensor."""
+        size = math.prod(shape)
+        self._reads += 1
+        if isinstance(self._seed, Tensor) or size > _SMALL_DRAW or self._reads <= _SINGLE_DRAWS:
+            return convert(random_bits(self._seed, start, shape), dtype)
+        if self._bits is None or not self._start <= start <= self._start + _BLOCK - size:
+            self._start = start
+            self._bits = random_bits(self._seed, start, (_BLOCK,))
+            self._converted = {}
+        if (convert, dtype) not in self._converted:
+            self._converted[convert, dtype] = convert(self._bits, dtype).numpy()
+        offset = start - self._start
+        return torch.from_numpy(self._converted[convert, dtype][offset : offset + size].reshape(shape).copy())
 
 
 def random_bits(seed: int | Tensor, start: int, shape: Sequence[int]) -> Tensor:
@@ -35,6 +82,11 @@ def random_bits(seed: int | Tensor, start: int, shape: Sequence[int]) -> Tensor:
     else:  # The same operations are faster in NumPy.
         bits = torch.from_numpy(_mixed(positions + seed))
     return bits.view(tuple(shape))
+
+
+def as_bits(bits: Tensor, dtype: torch.dtype) -> Tensor:
+    """Leaves `random_bits` as they are."""
+    return bits
 
 
 def as_uniform(bits: Tensor, dtype: torch.dtype) -> Tensor:

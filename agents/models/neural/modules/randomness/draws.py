@@ -9,7 +9,7 @@ from torch.overrides import TorchFunctionMode
 
 from ...population.corrections import CORRECTIONS
 from ...population.layout import UnstackableError
-from .counter_stream import random_bits
+from .counter_stream import Conversion, CounterStream, as_bits
 from .random_functions import SUBSTITUTES, UnsupportedCallError
 
 
@@ -33,6 +33,7 @@ class Draws(TorchFunctionMode):
 
     def __init__(self, seed: int | Tensor, *, is_alone: bool, position: int = 0) -> None:
         self._seed = seed
+        self._stream = CounterStream(seed)
         self._is_alone = is_alone
         self.position = position
         self._global_seed: int | None = None
@@ -91,13 +92,13 @@ class Draws(TorchFunctionMode):
         if _may_be_recomputed():
             raise UnsupportedCallError("their code may draw again in the backward pass")
 
-    def _bits(self, shape: Sequence[int]) -> Tensor:
+    def _bits(self, shape: Sequence[int], convert: Conversion = as_bits, dtype: torch.dtype = torch.int64) -> Tensor:
         start = self.position
         if self._is_alone:
             start = self._starts.setdefault(int(torch.randint(2**62, (), device="cpu")), start)
-        bits = random_bits(self._seed, start, shape)
-        self.position = max(self.position, start + bits.numel())
-        return bits
+        numbers = self._stream.read(start, shape, convert, dtype)
+        self.position = max(self.position, start + numbers.numel())
+        return numbers
 
 
 _WATCHED = {torch.empty, *SUBSTITUTES, *CORRECTIONS}

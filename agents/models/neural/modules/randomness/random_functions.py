@@ -5,18 +5,22 @@ accepted them.
 """
 
 from collections.abc import Callable, Sequence
-from typing import Any
+from typing import Any, Protocol
 
 import torch
 from torch import Tensor
 
-from .counter_stream import PRECISION, as_normal, as_uniform
-
-type Bits = Callable[[Sequence[int]], Tensor]
-"""A function that returns the next `random_bits` in a shape."""
+from .counter_stream import PRECISION, Conversion, as_bits, as_normal, as_uniform
 
 _WIDEST_RANGE = 2**32
 """The number of integers up to which the remainders of 63 bits count as uniform."""
+
+
+class Bits(Protocol):
+    """A function that returns the next `random_bits` in a shape, converted to numbers of a type."""
+
+    def __call__(self, shape: Sequence[int], convert: Conversion = as_bits, dtype: torch.dtype = torch.int64) -> Tensor:
+        """Advances the stream."""
 
 
 class UnsupportedCallError(Exception):
@@ -28,22 +32,22 @@ class UnsupportedCallError(Exception):
 
 def _rand(bits: Bits, *size: Any, **options: Any) -> Tensor:
     like = _floats(_template(torch.empty, *size, **options))
-    return as_uniform(bits(like.shape), like.dtype)
+    return bits(like.shape, as_uniform, like.dtype)
 
 
 def _randn(bits: Bits, *size: Any, **options: Any) -> Tensor:
     like = _floats(_template(torch.empty, *size, **options))
-    return as_normal(bits(like.shape), like.dtype)
+    return bits(like.shape, as_normal, like.dtype)
 
 
 def _rand_like(bits: Bits, input: Tensor, **options: Any) -> Tensor:
     like = _floats(_template(torch.empty_like, input, **options))
-    return _in_layout(as_uniform(bits(like.shape), like.dtype), like)
+    return _in_layout(bits(like.shape, as_uniform, like.dtype), like)
 
 
 def _randn_like(bits: Bits, input: Tensor, **options: Any) -> Tensor:
     like = _floats(_template(torch.empty_like, input, **options))
-    return _in_layout(as_normal(bits(like.shape), like.dtype), like)
+    return _in_layout(bits(like.shape, as_normal, like.dtype), like)
 
 
 def _randint(bits: Bits, *arguments: Any, dtype: torch.dtype | None = None, **options: Any) -> Tensor:
@@ -76,7 +80,7 @@ def _normal(bits: Bits, mean: Any, std: Any = 1.0, size: Sequence[int] | None = 
         _require(not tensors)
         like = _floats(_template(torch.empty, size, **options))
     _require(std >= 0)
-    result: Tensor = as_normal(bits(like.shape), like.dtype) * std + mean
+    result: Tensor = bits(like.shape, as_normal, like.dtype) * std + mean
     return result
 
 
@@ -94,7 +98,7 @@ def _multinomial(bits: Bits, input: Tensor, num_samples: int, replacement: bool 
     total = ends[..., -1:]
     _require((weights >= 0).all() & (total > 0).all() & total.isfinite().all())
     if replacement or num_samples == 1:
-        points = as_uniform(bits((*weights.shape[:-1], num_samples)), torch.float64)
+        points = bits((*weights.shape[:-1], num_samples), as_uniform, torch.float64)
         bounds = points.new_empty(ends.shape).copy_(ends / total)  # Under `vmap`, they must be laid out like these.
         return torch.searchsorted(bounds, points, right=True)
     _require(num_samples <= weights.shape[-1])
@@ -103,7 +107,7 @@ def _multinomial(bits: Bits, input: Tensor, num_samples: int, replacement: bool 
 
 def _uniform_(bits: Bits, out: Tensor, low: float = 0.0, high: float = 1.0, /) -> Tensor:
     _require(low <= high)
-    drawn = as_uniform(bits(_floats(out).shape), out.dtype)
+    drawn = bits(_floats(out).shape, as_uniform, out.dtype)
     if (low, high) != (0, 1):
         drawn = drawn * (high - low) + low
         drawn = drawn.where(drawn < high, low)  # Rounding can reach the end, which is excluded.
@@ -112,7 +116,7 @@ def _uniform_(bits: Bits, out: Tensor, low: float = 0.0, high: float = 1.0, /) -
 
 def _normal_(bits: Bits, out: Tensor, mean: float = 0.0, std: float = 1.0) -> Tensor:
     _require(std >= 0)
-    return out.copy_(as_normal(bits(_floats(out).shape), out.dtype) * std + mean)
+    return out.copy_(bits(_floats(out).shape, as_normal, out.dtype) * std + mean)
 
 
 def _bernoulli_(bits: Bits, out: Tensor, p: Any = 0.5) -> Tensor:
@@ -170,13 +174,13 @@ def _integers(bits: Bits, like: Tensor, *bounds: Any) -> Tensor:
 def _coins(bits: Bits, like: Tensor, p: Any) -> Tensor:
     _require(_is_plain(like))
     _require((p >= 0) & (p <= 1))
-    heads: Tensor = as_uniform(bits(like.shape), torch.float64) < p
+    heads: Tensor = bits(like.shape, as_uniform, torch.float64) < p
     return heads
 
 
 def _exponentials(bits: Bits, shape: Sequence[int]) -> Tensor:
     """Returns standard exponential numbers in double precision. They are above 0."""
-    return -as_uniform(bits(shape), torch.float64).clamp(min=2.0**-54).log()
+    return -bits(shape, as_uniform, torch.float64).clamp(min=2.0**-54).log()
 
 
 def _template(empty: Callable[..., Tensor], *arguments: Any, **options: Any) -> Tensor:

@@ -8,7 +8,12 @@ from torch.func import vmap
 from torch.nn import functional
 from torch.utils.checkpoint import checkpoint
 
-from nashgossip.agents.models.neural.modules.randomness.counter_stream import as_normal, as_uniform, random_bits
+from nashgossip.agents.models.neural.modules.randomness.counter_stream import (
+    CounterStream,
+    as_normal,
+    as_uniform,
+    random_bits,
+)
 from nashgossip.agents.models.neural.modules.randomness.draws import Draws
 from nashgossip.agents.models.neural.modules.randomness.random_functions import SUBSTITUTES
 from nashgossip.agents.models.neural.population.layout import UnstackableError
@@ -177,3 +182,15 @@ def test_bits_that_were_drawn_from_trained_probabilities_have_the_gradient_zero(
     p = torch.full((5,), 0.5, requires_grad=True)
     drawn(lambda: torch.bernoulli(p)).sum().backward()
     assert p.grad.tolist() == [0] * 5
+
+
+@pytest.mark.parametrize("dtype", [torch.float32, torch.float64])
+@pytest.mark.parametrize("convert", [as_normal, as_uniform])
+def test_numbers_that_are_computed_ahead_equal_single_draws(convert, dtype):
+    stream, start = CounterStream(11), 0
+    for size in np.random.default_rng(0).choice([0, 1, 7, 900, 2048, 2049], 80).tolist():
+        for position in (start, start // 2):  # Code that restores the generator draws earlier numbers again.
+            found = stream.read(position, (size, 1), convert, dtype)
+            torch.testing.assert_close(found, convert(random_bits(11, position, (size, 1)), dtype))
+            found.zero_()  # This must not change later draws.
+        start += size

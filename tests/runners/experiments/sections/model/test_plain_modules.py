@@ -15,6 +15,7 @@ from nashgossip.runners.scoring.pooled_training import pooling_obstacle
 
 from .....plain_modules import GAN, SEEN, Autoencoder, ClassMeans, Spy
 from .....stored_states import through_store
+from .....torch_draws import use_torchs_generator
 
 DIGITS = load_digits(n_class=4)
 SHORT = {"privacy.secret": False, "model.options.steps": 30, "play.moves": 1, "play.samples": 100, "play.measure": 100}
@@ -243,3 +244,19 @@ def test_the_factory_of_a_module_can_be_sent_to_an_actor():
     cloudpickle = pytest.importorskip("ray.cloudpickle")
     factory = cloudpickle.loads(cloudpickle.dumps(prepared({"kind": ClassMeans}).game.specs[0].model))
     assert isinstance(factory().network, ClassMeans)
+
+
+@pytest.mark.parametrize(("players", "is_equal"), [(15, True), (16, False)])
+def test_a_small_module_keeps_the_numbers_of_torch_in_a_game_that_cannot_stack(players, is_equal, monkeypatch):
+    spec = prepared(
+        {"kind": Autoencoder, "options": {"steps": 2}}, topology={"generator": "ring", "arguments": {"n": players}}
+    ).game.specs[0]
+
+    def samples():
+        model, rng = spec.model(), np.random.default_rng(0)
+        model.learn([Source(spec.parts[0], 1.0)], rng)
+        return model.generate(5, rng).matrix()
+
+    found = samples()
+    use_torchs_generator(monkeypatch)
+    assert np.array_equal(found, samples()) == is_equal

@@ -93,7 +93,7 @@ def test_the_results_of_a_study_do_not_depend_on_its_jobs():
     arguments["settings"] |= {"seeds": 2}
     vary = {"play.samples": [50, 100]}
     studies = [ng.study_data(data, **arguments, vary=vary, jobs=jobs, out=f"jobs-{jobs}") for jobs in (1, 4)]
-    serial, parallel = (study.frame("trials").sort_values("trial")["pooled_mean"].tolist() for study in studies)
+    serial, parallel = (study.frame("table").sort_values("trial")["pooled_mean"].tolist() for study in studies)
     assert serial == parallel  # A CPU has other random numbers.
     assert len(set(serial)) == 4
 

@@ -134,6 +134,22 @@ class Snapshot:
             for path, place in self._places
         ]
 
+    def matching_tensors(self, saved: Sequence[State]) -> list[tuple[Tensor, Tensor]] | None:
+        """Pairs each tensor of the snapshot with its saved values, or returns None if `saved` changes anything else."""
+        if len(saved) != len(self._places):
+            return None
+        pairs = []
+        for change, (path, _) in zip(saved, self._places, strict=True):
+            if tuple(change["path"]) != path or not change["in_place"]:
+                return None
+            tensor = self._records[path][0]
+            values = decoded(change["value"], tensor.device)
+            if not isinstance(values, Tensor) or (values.shape, values.dtype) != (tensor.shape, tensor.dtype):
+                return None
+            if tensor.requires_grad or _key(values) != _key(tensor):  # A constant may be read-only.
+                pairs.append((tensor, values))
+        return None if any(0 in tensor.stride() for tensor, _ in pairs) else pairs
+
     def load_changes(self, saved: Sequence[State]) -> None:
         """Applies a result of `saved_changes`, and undoes the other changes.
 

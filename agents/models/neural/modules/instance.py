@@ -270,9 +270,8 @@ class Instance:
         parameters = dict(self.network.named_parameters())
         gradients = {name: p.grad for name, p in parameters.items() if p.grad is not None and not p.grad.is_sparse}
         has_adam = self.design.method == "loss" and self.creates is not None
-        is_as_built = self._first_layout is not None and self.member.is_known_to_have(self._first_layout)
         state = {
-            "changes": self._untrained.saved_tensors() if is_as_built else self._untrained.saved_changes(),
+            "changes": self._untrained.saved_tensors() if self._is_as_built else self._untrained.saved_changes(),
             "adam": self.trainer.adam.packed() if has_adam else None,
             "extra": self._extra_state(),
             "creates": self.creates,
@@ -281,6 +280,36 @@ class Instance:
             "gradients": encoded(gradients),
         }
         return state if self._lightning is None else state | {"lightning": self._lightning.state()}
+
+    def load_in_place(self, state: State) -> bool:
+        """Restores a result of `state()` with the same seed, if only the values of tensors differ from that state.
+
+        The module then continues like a new one that has loaded the state, but keeps its row in a population.
+
+        Returns:
+            Whether the state was loaded. If not, nothing has changed.
+        """
+        member = self.member
+        is_only_stacked = member.obstacle is None and member.samples_alone is None and not member.is_exposed
+        if not (self.is_new or is_only_stacked) or not self._is_as_built or self.creates:
+            return False
+        if state.get("creates", True) is not False or any(map(state.get, ("extra", "buffers", "gradients"))):
+            return False
+        parameters = list(self.network.parameters())
+        if [one.requires_grad for one in parameters] != list(state["trainable"]):
+            return False
+        pairs = self._untrained.matching_tensors(state["changes"])
+        if pairs is None:
+            return False
+        self.complete(may_create=False)
+        self.trainer.adam.load_packed(state["adam"])
+        with torch.no_grad():
+            for tensor, values in pairs:
+                tensor.copy_(values)
+        for parameter in parameters:
+            parameter.grad = None
+        member.start_over()
+        return True
 
     def load(self, state: State) -> None:
         """Restores a result of `state()` in a new instance with the seed of that state."""
@@ -309,6 +338,11 @@ class Instance:
         for name, parameter in self.network.named_parameters():
             parameter.grad = torch.empty_like(parameter).copy_(gradients[name]) if name in gradients else None
         self.member.forget_layout()
+
+    @property
+    def _is_as_built(self) -> bool:
+        """Whether the module is known to hold its first tensors and plain values, so that only their values differ."""
+        return self._first_layout is not None and self.member.is_known_to_have(self._first_layout)
 
     def _extra_state(self) -> State:
         """Returns the entries of the module's `state_dict` that a snapshot does not see, as plain values."""

@@ -76,7 +76,10 @@ class Placed:
         """Restores the state of a module that had this seed, and that has failed on these placements."""
         self.faults |= faults
         instance = self.instance
-        if instance.is_new and instance.seed == seed and len(self._placements) == 1:
+        is_reusable = instance.seed == seed and len(self._placements) == 1
+        if is_reusable and instance.load_in_place(saved):
+            return
+        if is_reusable and instance.is_new:
             instance.load(saved)  # Building a module takes as long as loading it.
         else:
             del instance

@@ -55,10 +55,7 @@ class Member:
         self.seat: Seat | None = None
         self.is_exposed = False
         self.samples_alone: str | None = None
-        self.has_played = False
-        self.was_stacked = False
-        self.checks = {"training": 0, "sampling": 0}
-        self.has_disagreed = {"training": False, "sampling": False}
+        self._forget_play()
 
     def __getstate__(self) -> dict[str, Any]:
         """Leaves the population out of a copy."""
@@ -94,6 +91,11 @@ class Member:
         """Declares that code outside a stack may change the network."""
         self._layout = None
 
+    def start_over(self) -> None:
+        """Forgets how the network has played, after a state was loaded into the tensors of its known layout."""
+        self._check_seat(self.layout)
+        self._forget_play()
+
     def population(self) -> Any:
         """Returns the `Population` that is known to hold the present parameters and state of Adam, or None."""
         if self._layout is None:
@@ -122,6 +124,12 @@ class Member:
         if why_alone is None and not self.was_stacked:
             why_alone = f"fewer than {self._fewest} equal networks moved together in one process"
         return Computation(self.trainer.placement.device.type, why_alone, None if why_alone else self.samples_alone)
+
+    def _forget_play(self) -> None:
+        self.has_played = False
+        self.was_stacked = False
+        self.checks = {"training": 0, "sampling": 0}
+        self.has_disagreed = {"training": False, "sampling": False}
 
     def _check_seat(self, layout: Layout) -> None:
         """Gives up the seat if a parameter or the state of Adam has been replaced."""

@@ -9,7 +9,7 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
-from ..trainer.adam import HeldStates, Moments
+from ..trainer.adam import HeldStates, Moments, copy_moments
 from .member import Member, Seat
 
 _ALIGNMENT = 16
@@ -108,10 +108,10 @@ class Population:
             parameters = member.layout.trained
             adam = member.trainer.adam
             states = _AdamStates(self, row, parameters)
-            for parameter in filter(adam.state.__contains__, parameters) if adam.state else ():
-                before = adam.state[parameter]
-                for key, view in states[parameter].items():
-                    view.copy_(before[key])
+            if before := adam.arrays():
+                for parameter, views in states.arrays().items():
+                    if parameter in before:
+                        copy_moments(views, before[parameter])
             adam.state = states
             member.seat = Seat(self, row, member.layout.key, list(map(Tensor.data_ptr, parameters)), states)
             self._members.append(weakref.ref(member))

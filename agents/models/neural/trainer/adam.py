@@ -1,7 +1,7 @@
 """The optimiser Adam, and the forms in which its state is stored."""
 
 from abc import abstractmethod
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, final
 
 import numpy as np
@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 from torch import Tensor
 from torch.optim.adam import adam
 
+from .....topology._support.values.blocks import consecutive_slices
 from ...protocol import State
 from ..tensors import viewed_as_array
 
@@ -81,52 +82,101 @@ class Adam:
 
     def state_of(self, p: Tensor) -> dict[str, Tensor]:
         """Returns the state of a parameter, which begins as zeros."""
+        if isinstance(self.state, _SavedStates):
+            self.state = dict(self.state)
         if p not in self.state:
-            step = torch.zeros((), dtype=torch.float32, device=p.device)
             states = self.state if isinstance(self.state, dict) else dict(self.state)
-            states[p] = {"step": step, "exp_avg": p.new_zeros(p.shape), "exp_avg_sq": p.new_zeros(p.shape)}
+            states[p] = _zeros_for(p)
             self.state = states
         return self.state[p]
 
+    def arrays(self) -> dict[Tensor, Moments]:
+        """Returns the state of each parameter that has one, as arrays that may be views."""
+        if isinstance(self.state, HeldStates):
+            return self.state.arrays()
+        return {p: {key: viewed_as_array(one) for key, one in state.items()} for p, state in self.state.items()}
+
     def moments(self) -> list[Moments | None]:
         """Returns the state of each parameter as arrays, or None for a parameter that has none."""
-        return [None if own is None else {key: one.copy() for key, one in own.items()} for own in self._arrays()]
+        states = map(self.arrays().get, self.parameters)
+        return [None if own is None else {key: one.copy() for key, one in own.items()} for own in states]
 
     def load_moments(self, moments: Sequence[Moments | None]) -> None:
         """Restores a result of `moments`."""
-        self.state = {}
-        for p, saved in zip(self.parameters, moments, strict=True):
-            for key, values in (saved or {}).items():
-                self.state_of(p)[key].copy_(torch.as_tensor(np.array(values)))
+        self.state = dict(_SavedStates({p: own for p, own in zip(self.parameters, moments, strict=True) if own}))
 
     def packed(self) -> State:
         """Returns the indices of the parameters that have a state, and these states as one flat array.
 
         For a small network, it is written several times as fast as the `moments`.
         """
-        moments = {k: own for k, own in enumerate(self._arrays()) if own is not None}
+        moments = {k: own for k, own in enumerate(map(self.arrays().get, self.parameters)) if own is not None}
         arrays = [own[key] for own in moments.values() for key in _KEYS]
         values: list[Any] = [one.ravel().view(one.real.dtype) if one.dtype.kind == "c" else one for one in arrays]
         return {"used": list(moments), "values": np.concatenate(values or [[]], axis=None)}
 
     def load_packed(self, saved: State) -> None:
-        """Restores a result of `packed` in a new optimiser."""
-        tensors = self._tensors(saved["used"])
-        parts = torch.split(torch.tensor(saved["values"]), [one.numel() for one in tensors])
-        for one, part in zip(tensors, parts, strict=True):
-            one.copy_(part.view_as(one))
+        """Restores a result of `packed`. If a population holds the state of the same parameters, it stays there.
 
-    def _arrays(self) -> list[Moments | None]:
-        """Returns the `moments`, which may be views."""
-        if isinstance(self.state, HeldStates):
-            return list(map(self.state.arrays().get, self.parameters))
-        states = map(self.state.get, self.parameters)
-        return [{key: viewed_as_array(one) for key, one in state.items()} if state else None for state in states]
+        Raises:
+            ValueError: the number of values does not fit the parameters.
+        """
+        loaded = _unpacked([self.parameters[k] for k in saved["used"]], np.array(saved["values"]))
+        held = self.state.arrays() if isinstance(self.state, HeldStates) else {}
+        if not held or held.keys() != loaded.keys():
+            self.state = _SavedStates(loaded)
+            return
+        for p, moments in loaded.items():
+            copy_moments(held[p], moments)
 
-    def _tensors(self, indices: Sequence[int]) -> list[Tensor]:
-        states = [self.state_of(self.parameters[k]) for k in indices]
-        tensors = [state[key] for state in states for key in _KEYS]
-        return [torch.view_as_real(one) if one.is_complex() else one for one in tensors]
+
+def copy_moments(views: Moments, moments: Moments) -> None:
+    """Writes the state of a parameter into views of the memory that holds it."""
+    for key, view in views.items():
+        view[...] = moments[key]
+
+
+@final
+class _SavedStates(HeldStates):
+    """A loaded `Adam.state`. Reading creates new tensors, which a network that joins a population never needs."""
+
+    def __init__(self, moments: dict[Tensor, Moments]) -> None:
+        self._moments = moments
+
+    def arrays(self) -> dict[Tensor, Moments]:
+        """Returns the state of each parameter."""
+        return self._moments
+
+    def __getitem__(self, p: Tensor) -> dict[str, Tensor]:
+        state = _zeros_for(p)
+        for key, values in self._moments[p].items():
+            state[key].copy_(torch.as_tensor(np.array(values)))
+        return state
+
+    def __iter__(self) -> Iterator[Tensor]:
+        return iter(self._moments)
+
+    def __len__(self) -> int:
+        return len(self._moments)
+
+
+def _zeros_for(p: Tensor) -> dict[str, Tensor]:
+    step = torch.zeros((), dtype=torch.float32, device=p.device)
+    return {"step": step, "exp_avg": p.new_zeros(p.shape), "exp_avg_sq": p.new_zeros(p.shape)}
+
+
+def _unpacked(parameters: Sequence[Tensor], values: NDArray[Any]) -> dict[Tensor, Moments]:
+    """Returns the state of each parameter as views of the flat array of `Adam.packed`."""
+    sizes = [(4 if p.is_complex() else 2) * p.numel() + 1 for p in parameters]
+    if sum(sizes) != len(values):
+        raise ValueError(f"the state of Adam has {len(values)} values, expected {sum(sizes)} for these parameters")
+    states: dict[Tensor, Moments] = {}
+    for p, place in zip(parameters, consecutive_slices(sizes), strict=True):
+        own = values[place]
+        both = own[:-1].view(np.result_type(own, 1j)) if p.is_complex() else own[:-1]
+        both = both.reshape(2, *p.shape)
+        states[p] = {"step": own[-1, ...], "exp_avg": both[0, ...], "exp_avg_sq": both[1, ...]}
+    return states
 
 
 def _align(p: Any, state: dict[str, Tensor]) -> bool:

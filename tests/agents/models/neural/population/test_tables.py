@@ -123,11 +123,12 @@ def test_loading_frees_the_former_modules_and_their_population_without_a_collect
     models = group(16)
     run_batched({k: partial(move, one, k, 0) for k, one in enumerate(models)})
     gc.collect()
-    former = [weakref.ref(one) for one in (seat_of(models[0]).population, models[0].network)]
+    # A module that the user has seen is replaced.
+    former = [weakref.ref(one) for one in (seat_of(models[0]).population, *(model.network for model in models))]
     gc.disable()
     try:
         for model in models:
             model.load(model.state())
-        assert [reference() for reference in former] == [None, None]
+        assert [reference() for reference in former] == [None] * 17
     finally:
         gc.enable()

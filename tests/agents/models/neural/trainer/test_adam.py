@@ -47,6 +47,11 @@ def test_steps_equal_those_of_torch_across_checkpoints(dtype, tmp_path):
     assert all(torch.equal(one, other) for one, other in zip(ours, theirs, strict=True))
 
 
+def test_a_packed_state_of_other_parameters_is_refused():
+    with pytest.raises(ValueError, match="expected 13"):
+        Adam(new_parameters(torch.float32)).load_packed({"used": [0], "values": np.zeros(5)})
+
+
 def test_a_state_of_format_10_continues_with_its_moments(tmp_path):
     space = Space((Variable("x", "real", (8, 8)),))
     sources = [Source(space.batch({"x": np.random.default_rng(0).random((40, 8, 8))}), 1.0)]

@@ -58,7 +58,8 @@ class Snapshot:
     Arguments:
         model: an object with the attributes `network` and `device`.
         ignored: the dotted paths that are left out, such as `network.layer.weight`.
-        saves_constants: whether `saved_changes` includes the tensors and arrays that have not changed.
+        saves_constants: whether `saved_changes` includes the tensors and arrays that have not changed. They are
+            then not copied, and `undo` keeps the changes inside them until `copy_constants` has been called.
     """
 
     def __init__(self, model: Any, ignored: Container[str], *, saves_constants: bool = False) -> None:
@@ -66,10 +67,16 @@ class Snapshot:
         self._ignored = ignored
         self._always_saved = (Tensor, np.ndarray) if saves_constants else ()
         self._adopted: set[Path] = set()
-        # Each path has its object, and a copy of the content of that object.
+        # Each path has its object and the content of that object.
         slots = self._slots()
-        self._records = {path: (slot.value, _copied(slot.value)) for path, slot in slots.items()}
+        self._records = {path: self._record_of(slot.value) for path, slot in slots.items()}
         self._places = [(path, slot.place) for path, slot in slots.items() if isinstance(slot.value, Tensor)]
+
+    def copy_constants(self) -> None:
+        """Copies the tensors and arrays that are always saved, so that `undo` also restores their present values."""
+        for path, (original, content) in self._records.items():
+            if content is original:
+                self._records[path] = original, _copied(original)
 
     def adopt(self) -> bool:
         """Adds the parameters, layers and other objects that the model has created since, and returns whether it has.
@@ -80,7 +87,7 @@ class Snapshot:
         created = self._outermost(self._is_created, slots)
         for path, slot in slots.items():
             if _is_within(path, created):
-                self._records[path] = slot.value, _copied(slot.value)
+                self._records[path] = self._record_of(slot.value)
                 self._adopted.add(path)
         return bool(created)
 
@@ -170,6 +177,11 @@ class Snapshot:
                 fill(old, value)
             else:
                 holder[key] = old._make(value) if hasattr(old, "_make") else value
+
+    def _record_of(self, value: Any) -> tuple[Any, Any]:
+        if isinstance(value, self._always_saved) and _is_value(value):
+            return value, value
+        return value, _copied(value)
 
     def _device_for(self, old: Any) -> torch.device:
         """Returns the device of the tensors that replace a value."""

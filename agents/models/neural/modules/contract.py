@@ -3,6 +3,8 @@
 import math
 import traceback
 from collections.abc import Callable, Collection, Mapping, Sequence
+from functools import lru_cache
+from inspect import Parameter
 from numbers import Real
 from typing import Any, cast
 
@@ -47,7 +49,7 @@ def is_conditional(module_class: type) -> bool:
         ContractError: see `training_method`. It is also raised if the module trains on labels, but samples without.
     """
     method = training_method(module_class)
-    trains, samples = ("y" in parameters_of(getattr(module_class, one)) for one in (method, "sample"))
+    trains, samples = ("y" in _parameters_of(getattr(module_class, one)) for one in (method, "sample"))
     if trains and not samples:
         raise ContractError(
             f"{module_class.__name__}.{method} takes the labels y, but its method sample does not, so generated rows "
@@ -66,11 +68,16 @@ def uncompiled[Module](module: Module) -> Module:
     return module
 
 
+def constructor_parameters(module_class: type) -> Mapping[str, Parameter]:
+    """Returns the parameters of a class's constructor by name."""
+    return _parameters_of(module_class, cast("Any", module_class).__init__)
+
+
 def asks_for_tokens(module: object, options: Collection[str]) -> bool:
     """Returns whether the constructor of a class needs `vocab_size`, and neither a default nor an option gives it."""
     if not isinstance(module, type) or "vocab_size" in options:
         return False
-    parameter = parameters_of(module).get("vocab_size")
+    parameter = constructor_parameters(module).get("vocab_size")
     return parameter is not None and parameter.default is parameter.empty
 
 
@@ -160,6 +167,12 @@ def _has_lightning_step(module_class: type) -> bool:
     """Returns whether a class derives from `LightningModule`, and replaces its `training_step`."""
     owners = [base.__name__ for base in module_class.__mro__ if "training_step" in vars(base)]
     return "LightningModule" in owners[1:]
+
+
+@lru_cache(maxsize=32)
+def _parameters_of(function: Callable[..., Any], _constructor: object = None) -> Mapping[str, Parameter]:
+    """Caches the signatures that each player needs. A class is read again if its `_constructor` has been replaced."""
+    return parameters_of(function)
 
 
 def _may_concern_values(error: Exception) -> bool:

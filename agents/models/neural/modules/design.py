@@ -7,9 +7,9 @@ from typing import Any
 import torch
 from torch import Tensor, nn
 
-from .....topology._support.signatures import parameters_of
 from .....topology._support.values.mappings import only
 from ..adapting.copying import copy_network
+from .contract import constructor_parameters
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,7 +52,7 @@ class Design:
         """Returns a new module. Its constructor gets the device as an argument, but runs on the CPU."""
         if isinstance(self.module, nn.Module):
             return copy_network(self.module)
-        filled = only({**self.known, "seed": seed, "device": device}, parameters_of(self.module))
+        filled = only({**self.known, "seed": seed, "device": device}, constructor_parameters(self.module))
         return self.module(**filled | copy_network(dict(self.options)))  # It may change a list that all players get.
 
     def labels(self, y: Tensor) -> dict[str, Tensor]:

@@ -316,6 +316,7 @@ class Instance:
         self.is_new = False
         creates = state.get("creates", True)
         if creates:
+            self._untrained.copy_constants()  # The step may change tensors that a state of an older format lacks.
             self.try_step(self.seed)
         if creates is not None:
             self.complete(may_create=creates)

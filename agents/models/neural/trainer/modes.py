@@ -69,7 +69,9 @@ class ModeSwitch:
     def __init__(self, network: nn.Module) -> None:
         self.network = network
         self._fixed = list(_fixed_parts(network))
-        self.fixed_names = [name for name, part in network.named_modules() if part in self._fixed]
+        self.fixed_names: list[str] = []
+        if self._fixed:
+            self.fixed_names = [name for name, part in network.named_modules() if part in self._fixed]
         refusal = ValueError(
             f"{type(network).__name__}.train(False) does not switch to evaluation mode; if the method train of a "
             "module is a training loop, give it another name"
@@ -123,10 +125,15 @@ def _set_mode(layers: Sequence[nn.Module], training: bool) -> None:
 
 def _fixed_parts(parent: nn.Module) -> Iterator[nn.Module]:
     for part in parent.children():
-        in_evaluation_mode = not any(layer.training for layer in part.modules())
-        trainable = {parameter.requires_grad for parameter in part.parameters()}
-        singled_out = parent.training and not list(part.children())
-        if in_evaluation_mode and (trainable == {False} or singled_out):
+        if _is_fixed(part, parent):
             yield part
         else:
             yield from _fixed_parts(part)
+
+
+def _is_fixed(part: nn.Module, parent: nn.Module) -> bool:
+    if part.training or any(layer.training for layer in part.modules()):
+        return False
+    is_frozen = {parameter.requires_grad for parameter in part.parameters()} == {False}
+    is_singled_out = parent.training and not list(part.children())
+    return is_frozen or is_singled_out

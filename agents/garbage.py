@@ -12,8 +12,14 @@ from contextlib import contextmanager
 _BULK = 1_000_000
 """The largest number of new objects between two collections in `allocating_in_bulk`."""
 
-_OBJECTS_PER_PLAYER = 20
-"""The number of new objects per player between two collections during play."""
+_OBJECTS_PER_PLAYER = 100
+"""The number of new objects per player between two collections during play.
+
+It exceeds the temporary objects of a move, so a round of many players does not visit them before they are freed.
+"""
+
+_FEW_PLAYERS = 80
+"""The number of players that add nothing to the threshold. With 20 more, it reaches Python's default."""
 
 _PLAYERS_PER_STEP = 50
 """The number of players per increment of the threshold for a full garbage collection.
@@ -85,6 +91,16 @@ def space_out_collections(players: int) -> None:
     gc.set_threshold(young, middle, max(old, players // _PLAYERS_PER_STEP))
 
 
+def collect_as_in_play(players: int) -> None:
+    """Works like a block of `allocating_in_bulk` that lasts as long as the process, which must belong to nashgossip.
+
+    A block around each round would end with a collection that visits all new messages.
+    """
+    young = gc.get_threshold()[0]
+    if young > 0:
+        gc.set_threshold(max(young, _young_threshold(players)))
+
+
 @contextmanager
 def allocating_in_bulk(players: int = _BULK) -> Iterator[None]:
     """Makes all collections rare in a block that creates many objects and few cycles, such as saving a checkpoint.
@@ -92,7 +108,7 @@ def allocating_in_bulk(players: int = _BULK) -> Iterator[None]:
     A block that plays a game passes the number of `players`. Garbage then stays in proportion to the game, and nothing
     changes for up to 100 players. Blocks may end in any order, as those of generators and of threads do.
     """
-    wanted = min(_OBJECTS_PER_PLAYER * players, _BULK)
+    wanted = _young_threshold(players)
     with _CHANGING_THRESHOLD:
         _WANTED.append(wanted)
         _apply_threshold()
@@ -102,6 +118,10 @@ def allocating_in_bulk(players: int = _BULK) -> Iterator[None]:
         with _CHANGING_THRESHOLD:
             _WANTED.remove(wanted)
             _apply_threshold()
+
+
+def _young_threshold(players: int) -> int:
+    return min(_OBJECTS_PER_PLAYER * (players - _FEW_PLAYERS), _BULK)
 
 
 def _apply_threshold() -> None:

@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 from ...topology import trust
 from ..activity import WaitingFor, busy_players, inactive_seconds, note_activity
 from ..exchange.embedder import embed_together
-from ..garbage import allocating_in_bulk, keep_freed_memory, space_out_collections
+from ..garbage import collect_as_in_play, keep_freed_memory, space_out_collections
 from ..metrics.view_table import ViewTable, objects
 from ..metrics.views import mean_parameters, spending, view_player
 from ..models.protocol import ModelError, State, limit_process_threads
@@ -293,11 +293,10 @@ class PlayerActor:
         )
 
     def _views(self, players: Sequence[Player]) -> ViewTable:
-        with allocating_in_bulk(len(players)):
-            if not self._thread.busy:
-                return ViewTable.of_players(players, [False] * len(players), self._mean)
-            embed_together(player.embedder for player in players)
-            return ViewTable.of([view_player(player, self._mean) for player in players])
+        if not self._thread.busy:
+            return ViewTable.of_players(players, [False] * len(players), self._mean)
+        embed_together(player.embedder for player in players)
+        return ViewTable.of([view_player(player, self._mean) for player in players])
 
     def _mean(self, player: Player) -> NDArray[np.float64] | None:
         """Returns the mean parameters of a player's model, or None if they cannot be read at the moment.
@@ -342,7 +341,7 @@ class PlayerActor:
                 loop.finish("evaluating")
             return answers
 
-        return await self._thread.run(allocating_in_bulk(len(self._host.players))(ask_all))
+        return await self._thread.run(ask_all)
 
     async def models(self, skipped: Container[Hashable] = ()) -> Compact:
         """Returns the entries `model` and `ready` of each player's state by name. They suffice to generate rows."""
@@ -397,7 +396,9 @@ def fetch_plan(plan: Any) -> HostPlan:
     fetched: HostPlan = ray.get(plan) if isinstance(plan, ray.ObjectRef) else plan
     keep_freed_memory()
     gc.freeze()  # The plan and the imported modules last as long as the process, so no collection needs to visit them.
-    space_out_collections(len(fetched.blueprints_by_graph[0]))
+    players = len(fetched.blueprints_by_graph[0])
+    space_out_collections(players)
+    collect_as_in_play(players)
     return fetched
 
 

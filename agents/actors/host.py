@@ -84,8 +84,7 @@ class Host:
         """
         names = [name for name in (self.players if players is None else players) if name not in self._silent]
         envelopes: list[Envelope] = []
-        with allocating_in_bulk(len(self.players)):
-            moves = move_together({name: self.players[name] for name in names}, first=first)
+        moves = move_together({name: self.players[name] for name in names}, first=first)
         for name, move in moves.items():
             if isinstance(move, ModelError):
                 self._failed(name, move)  # only after all have moved, as it may save a checkpoint

@@ -8,9 +8,11 @@ from typing import Any, NamedTuple, final
 from ..messages import Message
 
 
-@dataclass(frozen=True, eq=False, slots=True)
+@dataclass(eq=False, slots=True)
 class Envelope:
     """A message or a pull request, together with its sender and its receiver.
+
+    It is never modified, but a frozen class would be slow to create.
 
     Arguments:
         sender: the sending player.

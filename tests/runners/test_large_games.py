@@ -15,7 +15,7 @@ import networkx as nx
 import numpy as np
 import pytest
 
-from nashgossip.agents.garbage import allocating_in_bulk, space_out_collections
+from nashgossip.agents.garbage import allocating_in_bulk, collect_as_in_play, space_out_collections
 from nashgossip.games import Game, Gaussian, PlayerSpec
 from nashgossip.games.fleet import array_graph, synthetic_fleet
 from nashgossip.runners import Deployment, Outcome, Playthrough, play, rounds
@@ -161,11 +161,20 @@ def test_only_full_collections_of_many_players_are_spaced_out(players: int, expe
 
 
 @pytest.mark.usefixtures("default_thresholds")
-@pytest.mark.parametrize(("players", "expected"), [(10, 700), (1000, 20_000), (10**9, 1_000_000)])
+@pytest.mark.parametrize(("players", "expected"), [(10, 700), (1000, 92_000), (10**9, 1_000_000)])
 def test_collections_are_spaced_out_only_while_many_players_play(players: int, expected: int) -> None:
     with allocating_in_bulk(players):
         assert gc.get_threshold() == (expected, 10, 10)
     assert gc.get_threshold() == (700, 10, 10)
+
+
+@pytest.mark.usefixtures("default_thresholds")
+@pytest.mark.parametrize(("players", "expected"), [(10, 700), (1000, 92_000)])
+def test_an_actor_keeps_its_threshold_between_bulk_allocations(players: int, expected: int) -> None:
+    collect_as_in_play(players)
+    with allocating_in_bulk():
+        assert gc.get_threshold()[0] == 1_000_000
+    assert gc.get_threshold() == (expected, 10, 10)
 
 
 @pytest.mark.usefixtures("default_thresholds")
@@ -174,7 +183,7 @@ def test_bulk_allocations_may_end_in_any_order() -> None:
         first.enter_context(allocating_in_bulk(1000))
         second.enter_context(allocating_in_bulk(2000))
         first.close()
-        assert gc.get_threshold()[0] == 40_000
+        assert gc.get_threshold()[0] == 192_000
     assert gc.get_threshold()[0] == 700
 
 

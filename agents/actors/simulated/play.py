@@ -127,10 +127,6 @@ class SimulatedPlay:
             self._working = asyncio.create_task(self._work())
 
     async def _work(self) -> None:
-        with allocating_in_bulk(len(self._host.players)):
-            await self._work_through_inbox()
-
-    async def _work_through_inbox(self) -> None:
         while self._worker.has_work and not self._closed:
             try:
                 output = await self._thread.run(self._worker.work)

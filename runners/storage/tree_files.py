@@ -8,36 +8,47 @@ In the JSON text, `{"$array": TYPE, "shape": SHAPE}` stands for the next element
 array, such as the rows of a message with several receivers, is stored once. Its later occurrences are
 `{"$array": K}`, which refers to the K-th stored array. A matrix of bytes, such as a batch of texts, is stored as its
 zlib stream, and its placeholder also has the entry `"deflated": [TYPE, ROWS, COLUMNS]`.
+
+Long lists are transposed; see `columns`. Three further placeholders each stand for a list:
+
+- `{"$array": TYPE, "shape": SHAPE, "stack": [K, …]}` is a `Stack` of the stored arrays with these numbers. Those that
+  occur for the first time are the next elements of the tensor, `[arrays, *SHAPE]`.
+- `{"$array": null, "columns": COLUMNS}` holds `Columns`.
+- `{"$array": null, "groups": GROUPS, "order": ORDER}` holds `Groups`.
 """
 
-import itertools
 import json
 import math
 import tempfile
 import zlib
 from collections import Counter, defaultdict
+from collections.abc import Sequence
 from functools import cache
-from operator import attrgetter
+from io import BufferedReader
+from operator import attrgetter, index
 from pathlib import Path
-from typing import Any
+from typing import Any, final
 
 import numpy as np
 from numpy.typing import NDArray
 from safetensors import safe_open
 
 from .atomic import whole_file
+from .columns import RESERVED_KEY, Columns, Groups, Stack, from_columns, from_groups, in_columns
 from .directory import FORMAT, require_readable
 from .formats import current_state
 from .paths import RunPath
 
-_REFERENCE = "$array"
-
 _NARROWEST_DEFLATED = 50
 
-_SEQUENCES = (list, tuple)
+_TYPES = {"BOOL": np.dtype(bool)} | {
+    f"{kind.upper()}{8 * size}": np.dtype(f"<{kind}{size}")
+    for kind, sizes in {"i": (1, 2, 4, 8), "u": (1, 2, 4, 8), "f": (2, 4, 8)}.items()
+    for size in sizes
+}
+"""The data types by their names in the header of a file."""
 
-_LEAVES = frozenset({str, int, float, bool, type(None), np.ndarray})
-"""The most frequent types that hold no keys."""
+_CODES = {dtype: code for code, dtype in _TYPES.items()}
 
 _name_of = cache(attrgetter("name"))
 """Returns the name of a data type, which NumPy takes microseconds to compute."""
@@ -60,7 +71,7 @@ def write_tree(path: RunPath, tree: Any, *, durable: bool = True) -> None:
     end = 0
     for name in names:
         dtype = tensors[name][0].dtype
-        code = "BOOL" if dtype.kind == "b" else f"{dtype.kind.upper()}{8 * dtype.itemsize}"
+        code = _CODES[_little_endian(dtype)]
         size = sum(array.size for array in tensors[name])
         header[name] = {"dtype": code, "shape": [size], "data_offsets": [end, end := end + size * dtype.itemsize]}
     text = json.dumps(header, separators=(",", ":")).encode()
@@ -88,84 +99,157 @@ def read_tree(path: RunPath) -> Any:
 
 
 def _tensors_of(tree: Any) -> _Tensors:
-    tensors: _Tensors = defaultdict(list)
-    positions: dict[int, int] = {}  # Of read-only arrays, by id. The tree keeps them alive.
-    numbers = itertools.count()
+    writer = _Writer()
+    try:
+        text = json.dumps(in_columns(tree), default=writer.placeholder, separators=(",", ":"))
+    except RecursionError:
+        raise ValueError("a checkpoint cannot hold a container that holds itself") from None
+    return writer.tensors | {"tree": [np.frombuffer(text.encode(), np.uint8)]}
 
-    def placeholder(array: Any) -> Any:
-        if isinstance(array, np.generic):
-            return array.item()
-        if not isinstance(array, np.ndarray) or array.dtype.kind not in "biuf" or array.itemsize > 8:
-            kind = getattr(array, "dtype", type(array).__name__)
-            raise TypeError(f"a checkpoint cannot hold {kind}; give arrays, numbers, strings, booleans or None")
-        if id(array) in positions:
-            return {_REFERENCE: positions[id(array)]}
-        number = next(numbers)
+
+@final
+class _Writer:
+    """Collects the arrays of a tree in the order of its JSON text."""
+
+    def __init__(self) -> None:
+        self.tensors: _Tensors = defaultdict(list)
+        self._count = 0
+        self._numbers: dict[int, int] = {}  # Of read-only arrays, by id. The tree keeps them alive.
+
+    def placeholder(self, value: Any) -> Any:
+        """Returns what the JSON text holds in place of a value."""
+        if isinstance(value, np.generic):
+            return value.item()
+        if isinstance(value, Columns):
+            return {RESERVED_KEY: None, "columns": value.columns}
+        if isinstance(value, Groups):
+            return {RESERVED_KEY: None, "groups": value.groups, "order": value.order}
+        if isinstance(value, Stack):
+            return self._of_stack(value.arrays)
+        return self._of_array(value)
+
+    def _of_stack(self, arrays: Sequence[NDArray[Any]]) -> Any:
+        if _may_be_deflated(arrays[0]):
+            return arrays
+        name = _tensor_for(arrays[0])
+        numbers = [self._stored(name, array, array) for array in arrays]
+        return {RESERVED_KEY: name, "shape": arrays[0].shape, "stack": numbers}
+
+    def _of_array(self, array: Any) -> dict[str, Any]:
+        name = _tensor_for(array)
+        if id(array) in self._numbers:
+            return {RESERVED_KEY: self._numbers[id(array)]}
+        if not _holds_rows_of_bytes(array):
+            self._stored(name, array, array)
+            return {RESERVED_KEY: name, "shape": array.shape}
+        stream = np.frombuffer(zlib.compress(array.astype(np.uint8).tobytes()), np.uint8)
+        self._stored("uint8", array, stream)
+        return {RESERVED_KEY: "uint8", "shape": stream.shape, "deflated": [name, *array.shape]}
+
+    def _stored(self, name: str, array: NDArray[Any], content: NDArray[Any]) -> int:
+        """Returns the number of an array. Its `content` is added to a tensor, unless it is a shared and known array."""
+        number = self._count
         if not array.flags.writeable:
-            positions[id(array)] = number
-        original = {}
-        if _holds_rows_of_bytes(array):
-            original = {"deflated": [_name_of(array.dtype), *array.shape]}
-            array = np.frombuffer(zlib.compress(array.astype(np.uint8).tobytes()), np.uint8)
-        name = _name_of(array.dtype)
-        tensors[name].append(array)
-        return {_REFERENCE: name, "shape": array.shape, **original}
-
-    tensors["tree"] = [np.frombuffer(json.dumps(tree, default=placeholder).encode(), np.uint8)]
-    _require_string_keys(tree)  # It would not end on a cycle, which JSON has refused.
-    return tensors
+            number = self._numbers.setdefault(id(array), number)
+        if number == self._count:
+            self._count += 1
+            self.tensors[name].append(content)
+        return number
 
 
-def _require_string_keys(tree: Any) -> None:
-    """Refuses the keys that JSON silently turns into strings. It goes level by level, where players share most keys."""
-    level = [tree]
-    while level:
-        dictionaries = [one for one in level if isinstance(one, dict)]
-        for key in set(itertools.chain.from_iterable(dictionaries)):
-            if not isinstance(key, str) or key == _REFERENCE:
-                raise TypeError(f"keys of a checkpoint are strings other than {_REFERENCE!r}, got {key!r}")
-        contents = [one.values() for one in dictionaries] + [one for one in level if isinstance(one, _SEQUENCES)]
-        level = [one for one in itertools.chain.from_iterable(contents) if type(one) not in _LEAVES]
+def _tensor_for(array: Any) -> str:
+    """Returns the name of the tensor that holds an array, or raises `TypeError` if none can."""
+    if not isinstance(array, np.ndarray) or array.dtype.kind not in "biuf" or array.itemsize > 8:
+        kind = getattr(array, "dtype", type(array).__name__)
+        raise TypeError(f"a checkpoint cannot hold {kind}; give arrays, numbers, strings, booleans or None")
+    name: str = _name_of(array.dtype)
+    return name
+
+
+def _may_be_deflated(array: NDArray[Any]) -> bool:
+    return array.ndim == 2 and array.dtype.kind in "iu" and min(array.shape) >= _NARROWEST_DEFLATED
 
 
 def _holds_rows_of_bytes(array: NDArray[Any]) -> bool:
     """Returns whether an array is like a batch of texts, which is mostly padding. Binary rows do not count."""
-    if array.ndim != 2 or array.dtype.kind not in "iu" or min(array.shape) < _NARROWEST_DEFLATED:
-        return False
-    return bool(array.min() >= 0 and 1 < array.max() < 256)
+    return _may_be_deflated(array) and bool(array.min() >= 0 and 1 < array.max() < 256)
 
 
 def _read_local(name: str, origin: RunPath) -> Any:
-    with safe_open(name, "numpy") as file:
-        numbers = {key: file.get_tensor(key).item() for key in {"format", "checksum"}.intersection(file.keys())}
-        require_readable(origin, numbers.get("format"))
-        tensors: _Tensors = defaultdict(list, tree=[file.get_tensor("tree")])
-        used = Counter[str]()
-        arrays: list[NDArray[Any]] = []
-
-        def restore(entry: dict[str, Any]) -> Any:
-            if _REFERENCE not in entry:
-                return entry
-            tensor = entry[_REFERENCE]
-            if isinstance(tensor, int):
-                arrays[tensor].flags.writeable = False
-                return arrays[tensor]
-            begin = used[tensor]
-            used[tensor] += math.prod(entry["shape"])
-            # The library refuses an empty slice at the end of a tensor.
-            array = file.get_slice(tensor)[begin : used[tensor]] if used[tensor] > begin else np.empty(0, tensor)
-            array = array.reshape(entry["shape"]).copy()  # Batches copy an array that does not own its memory.
-            tensors[tensor].append(array)
-            if "deflated" in entry:
-                dtype, *shape = entry["deflated"]
-                array = np.frombuffer(zlib.decompress(array.data), np.uint8).reshape(shape).astype(dtype)
-            arrays.append(array)
-            return array
-
-        tree = json.loads(tensors["tree"][0].tobytes(), object_hook=restore)
-    if "checksum" in numbers and numbers["checksum"] != _checksum(tensors):
+    with Path(name).open("rb") as file:
+        with safe_open(name, "numpy") as checked:  # It validates the header, on which the reader relies.
+            numbers = {key: checked.get_tensor(key).item() for key in {"format", "checksum"} & set(checked.keys())}
+            require_readable(origin, numbers.get("format"))
+            text = checked.get_tensor("tree")
+        reader = _Reader(file)
+        reader.tensors["tree"].append(text)
+        tree = json.loads(text.tobytes(), object_hook=reader.restored)
+    if "checksum" in numbers and numbers["checksum"] != _checksum(reader.tensors):
         raise ValueError("its checksum does not match its values")
     return tree if numbers.get("format") == FORMAT else current_state(tree)
+
+
+@final
+class _Reader:
+    """Reads the arrays of a file in the order of its JSON text. A memory map would keep the whole file resident."""
+
+    def __init__(self, file: BufferedReader) -> None:
+        self.tensors: _Tensors = defaultdict(list)
+        self._file = file
+        self._header = json.loads(file.read(int.from_bytes(file.read(8), "little")))
+        self._start = file.tell()
+        self._used = Counter[str]()  # The bytes that have been read of each tensor.
+        self._arrays: list[NDArray[Any]] = []
+
+    def restored(self, entry: dict[str, Any]) -> Any:
+        """Returns the value for which an object of the JSON text stands."""
+        if RESERVED_KEY not in entry:
+            return entry
+        tensor = entry[RESERVED_KEY]
+        if tensor is None and "columns" in entry:
+            return from_columns(entry["columns"])
+        if tensor is None:
+            return from_groups(entry["groups"], entry["order"])
+        if isinstance(tensor, int):
+            return self._shared(tensor)
+        if "stack" in entry:
+            return self._stack(tensor, entry["shape"], entry["stack"])
+        (array,) = self._read(tensor, entry["shape"], 1)
+        if "deflated" in entry:
+            dtype, *shape = entry["deflated"]
+            array = np.frombuffer(zlib.decompress(array.data), np.uint8).reshape(shape).astype(dtype)
+        self._arrays.append(array)
+        return array
+
+    def _stack(self, tensor: str, shape: list[int], numbers: list[int]) -> list[NDArray[Any]]:
+        if type(numbers) is not list:
+            raise ValueError("the numbers of a stack are not a list")
+        known = len(self._arrays)
+        uses = Counter(numbers)
+        self._arrays += self._read(tensor, shape, sum(number >= known for number in uses))
+        return [self._shared(k) if k < known or uses[k] > 1 else self._arrays[k] for k in numbers]
+
+    def _shared(self, number: int) -> NDArray[Any]:
+        self._arrays[number].flags.writeable = False
+        return self._arrays[number]
+
+    def _read(self, tensor: str, shape: list[int], count: int) -> list[NDArray[Any]]:
+        """Returns the next arrays of a tensor. Each owns its memory, because a batch would copy a view."""
+        if not count:
+            return []
+        dtype = _TYPES[self._header[tensor]["dtype"]]
+        begin, end = self._header[tensor]["data_offsets"]
+        position = begin + self._used[tensor]
+        size = count * math.prod(map(index, shape)) * dtype.itemsize
+        if not 0 <= size <= end - position:
+            raise ValueError(f"its tree needs more values than the tensor {tensor} has")
+        arrays = [np.empty(shape, dtype) for _ in range(count)]
+        self._file.seek(self._start + position)
+        if sum(map(self._file.readinto, arrays)) != size:
+            raise ValueError("it ends early")
+        self._used[tensor] += size
+        self.tensors[tensor] += arrays
+        return arrays
 
 
 def _checksum(tensors: _Tensors) -> int:

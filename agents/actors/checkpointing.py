@@ -165,10 +165,11 @@ class Checkpointer:
         self._rounds.held = self._host.load_envelopes(tree["held"])
         self.incarnation = tree["incarnation"]
         self._failures.load(tree)
+        release_freed_memory()
 
 
 def _drained(states: list[Any]) -> Iterator[Any]:
-    """Yields the states and removes them from the list, so that later players reuse the memory of earlier states."""
+    """Yields the states and removes them from the list, so that each is freed once it has been loaded."""
     states.reverse()
     while states:
         yield states.pop()

@@ -104,7 +104,8 @@ def from_groups(groups: list[Any], order: list[int]) -> list[Any]:
 
 
 def _form_of(item: Any) -> Hashable:
-    form = _FORMS.get(kind := type(item))
+    kind: Any = type(item)
+    form = _FORMS.get(kind)
     return None if form is None else (kind, form(item))
 
 

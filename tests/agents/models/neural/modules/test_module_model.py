@@ -259,3 +259,17 @@ def test_an_invalid_option_is_named(options):
 def test_a_specification_names_the_adapter_for_a_plain_module():
     with pytest.raises(GameError, match="ModuleModel"):
         PlayerSpec(model=Autoencoder(), data=images()[0].batch)
+
+
+def test_a_constructor_that_is_replaced_between_games_gets_its_arguments():
+    class Edited(Autoencoder):
+        pass
+
+    def with_seed(self, seed):
+        Autoencoder.__init__(self)
+        self.seed = seed
+
+    space = Space((Variable("x", "real", (8, 8)),))
+    ModuleModel(space, Edited, tries=False)
+    Edited.__init__ = with_seed
+    assert ModuleModel(space, Edited, seed=7, tries=False).network.seed == 7

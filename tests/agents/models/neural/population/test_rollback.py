@@ -94,3 +94,19 @@ def test_the_state_of_another_architecture_is_refused():
     play(models, 0)
     with pytest.raises(ArchitectureError, match="unused"):
         group(1)[0].load(models[0].state())
+
+
+def test_a_tensor_that_an_older_state_lacks_keeps_its_first_values():
+    (model,) = group(1, WithCounter)
+    model.load(model.state() | {"creates": True, "changes": [], "adam": {"used": [], "values": np.zeros(0)}})
+    assert model.network.steps == 0
+
+
+class WithCounter(Plain):
+    def __init__(self):
+        super().__init__()
+        self.register_buffer("steps", torch.zeros(()))
+
+    def loss(self, x):
+        self.steps += 1
+        return super().loss(x)

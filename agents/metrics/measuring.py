@@ -1,8 +1,9 @@
-"""Measures and finishes one player, in the process where it lives."""
+"""Measures and finishes players, in the process where they live."""
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Generator, Hashable, Iterable, Iterator
 from dataclasses import dataclass
+from itertools import groupby
 from typing import Any, final
 
 import numpy as np
@@ -11,10 +12,12 @@ from ...games import Batch
 from ...games.exchange.settings import merges_parameters
 from ...games.model_hooks import DescribesComputation, RecordsLosses, implements
 from ...games.specs.classes import class_histogram
+from ..models.protocol import parallel_calls_of
 from ..models.seeding import seeded_for
 from ..player import Player
 from . import measures
 from .finishing import Findings, Finishing
+from .procedures import Procedure, run_alone, run_together
 from .results import WITHOUT_ROWS, TestRows
 
 type ScorePlayer = Callable[[Player, TestRows | None, dict[str, Any], dict[str, Any]], None]
@@ -50,6 +53,17 @@ class PlayerMeasurement:
 
     def __call__(self, player: Player, test: TestRows | None) -> dict[str, Any]:
         """Returns the results by the fields of `Observation` that they belong to. `test` is the player's test rows."""
+        return run_alone(self._procedure(player, test))
+
+    def of_players(
+        self, players: Iterable[Player], test_of: Callable[[Hashable], TestRows | None]
+    ) -> Iterator[tuple[Hashable, dict[str, Any]]]:
+        """Yields the name and the results of each player as it finishes. They are those of separate calls."""
+        for threads, alike in groupby(players, lambda player: parallel_calls_of(player.model)):
+            procedures = ((player.name, self._procedure(player, test_of(player.name))) for player in alike)
+            yield from run_together(procedures, threads=threads)
+
+    def _procedure(self, player: Player, test: TestRows | None) -> Procedure[dict[str, Any]]:
         results: dict[str, Any] = {}
         found: dict[str, Any] = {}  # the fields of `Findings`
         # Scores call a user's model in many ways, and each call may use the global random generators.
@@ -81,9 +95,11 @@ class PlayerMeasurement:
             if self.last and implements(player.model, DescribesComputation):
                 found["computation"] = player.model._computation()
             if self.checks and player.name not in self.finishing.unchecked:
-                from .nash.check import check_player
+                from .nash.check import prepare_check
 
-                found["nash_check"] = check_player(player)
+                found["nash_check"] = prepare_check(player)
+        if isinstance(check := found.get("nash_check"), Generator):
+            found["nash_check"] = yield from check
         if found:
             results["_findings"] = Findings(**found)
         return results

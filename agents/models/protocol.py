@@ -187,6 +187,8 @@ class Batchable(Protocol):
     """The optional protocol of models that train or generate in one batch with others; see `agents.deferred_calls`.
 
     A model may have the attribute `alone`, which holds the names of the methods that must not be batched.
+    If `at_once` calls it in a thread of its own, with the results of a separate call to the bit, it may have the
+    attribute `parallel_calls`, the number of such threads. Its player is then evaluated beside others too.
     """
 
     @property
@@ -209,6 +211,11 @@ class Batchable(Protocol):
 def kind_of(model: Any) -> Hashable:
     """Returns the `Batchable.kind` of a model, or None if it cannot be batched."""
     return model.kind if hasattr(model, "at_once") else None
+
+
+def parallel_calls_of(model: Any) -> int:
+    """Returns the attribute `parallel_calls` of a `Batchable` model, or 1 if it has none."""
+    return getattr(model, "parallel_calls", 1) if hasattr(model, "at_once") else 1
 
 
 class Accountant(Protocol):

@@ -10,6 +10,7 @@ import os
 import sys
 import tempfile
 import time
+from collections.abc import Generator
 from pathlib import Path
 from typing import Any
 from unittest import mock
@@ -17,8 +18,9 @@ from unittest import mock
 import pandas as pd
 
 import nashgossip as ng
-from nashgossip.agents.metrics import measuring
-from nashgossip.agents.metrics.nash.check import check_player
+from nashgossip.agents.metrics.nash import check
+from nashgossip.agents.metrics.nash.check import prepare_check
+from nashgossip.agents.metrics.procedures import run_alone
 from nashgossip.games import load_dataset
 
 SETTINGS = {"topology": {"generator": "regular", "arguments": {"n": 40, "d": 4}}, "play.runner": "rounds"}
@@ -40,12 +42,14 @@ def seconds(data: Any) -> tuple[float, float]:
 
     def timed(player: Any) -> Any:
         began = time.process_time()
-        check = check_player(player)
+        found = prepare_check(player)
+        if isinstance(found, Generator):
+            found = run_alone(found)
         durations.append(time.process_time() - began)
-        return check
+        return found
 
     began = time.process_time()
-    with tempfile.TemporaryDirectory() as folder, mock.patch.object(measuring, "check_player", timed):
+    with tempfile.TemporaryDirectory() as folder, mock.patch.object(check, "prepare_check", timed):
         ng.run_data(data, label="label", settings=SETTINGS, out=f"{folder}/run", progress=False)
     return sum(durations), time.process_time() - began - sum(durations)
 
@@ -53,5 +57,5 @@ def seconds(data: Any) -> tuple[float, float]:
 if __name__ == "__main__":
     print("data,check_seconds,other_seconds,added_percent")
     for name in sys.argv[1:] or ("letters", "fashion"):
-        check, rest = seconds({"letters": letters, "fashion": fashion}[name]())
-        print(f"{name},{check:.1f},{rest:.1f},{100 * check / rest:.1f}", flush=True)
+        checks, rest = seconds({"letters": letters, "fashion": fashion}[name]())
+        print(f"{name},{checks:.1f},{rest:.1f},{100 * checks / rest:.1f}", flush=True)

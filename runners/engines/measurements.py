@@ -6,7 +6,7 @@ Engines reach the scoring code only through this module.
 import math
 from collections.abc import Callable, Container, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, final
+from typing import TYPE_CHECKING, Any, final
 
 from ...agents import Player, State
 from ...agents.metrics.finishing import Finishing
@@ -14,6 +14,9 @@ from ...agents.metrics.results import Baseline
 from ...games import Batch, Game
 from ...games.checks.personal_scope import has_personal
 from ...games.embedding.choice import needs_embedding
+
+if TYPE_CHECKING:
+    from ...agents.metrics.measuring import PlayerMeasurement
 
 type MeasurePlayer = Callable[[Player, Batch | Sequence[Batch] | None], dict[str, Any]]
 """A picklable function of a player and its test rows. It returns the player's entry for some fields of `Observation`.
@@ -104,7 +107,7 @@ class Measurements:
         first: bool,
         last: bool,
         states: bool = True,
-    ) -> MeasurePlayer:
+    ) -> PlayerMeasurement:
         """Returns the function that measures each player of a game at one moment.
 
         Arguments:

@@ -1,7 +1,7 @@
 """Checks whether a player generates its own training mixture, as every player does at an equilibrium."""
 
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import chain
+from functools import partial
 
 import numpy as np
 
@@ -10,8 +10,9 @@ from ....games.model_hooks import DelegatesRelease, implements
 from ....games.specs.task import numeric_target
 from ....games.variables.variable import is_text
 from ....topology._support.phrases import error_text, first_names
-from ...models.protocol import Request, Source, limited_threads
+from ...models.protocol import Request, Source
 from ...player import Player
+from ..procedures import Procedure
 from ..results import Difference, NashCheck
 from ..views import mean_parameters
 from .coverage import coverage_differences
@@ -39,10 +40,11 @@ _LOOSEST = 0.5
 _TOO_FEW_ROWS = "there are too few rows"
 
 
-def check_player(player: Player) -> NashCheck | None:
-    """Compares rows like those of the player's messages with the mixture on which its next move would train.
+def prepare_check(player: Player) -> Procedure[NashCheck] | NashCheck | None:
+    """Reads the mixture on which a player's next move would train, to compare it with rows like those of its messages.
 
-    The result is None for an attacker, for a shared pool, and for an exponential family, whose best response is exact.
+    The result is the procedure of that comparison, or the reason for which there is none.
+    It is None for an attacker, for a shared pool, and for an exponential family, whose best response is exact.
     """
     spec, model = player.spec, player.model
     if not player.ready or spec.conduct is not None or spec.commons or mean_parameters(player) is not None:
@@ -62,28 +64,27 @@ def check_player(player: Player) -> NashCheck | None:
     rng = player.stream_at_move("inspect")
     try:
         sources = player.mixture() if spec.private is None else _released_mixture(player, rng)
-        request = Request(player.name, player.moves, model, "generate", count, rng, for_message=True)
-        batches = (request.answer() for _ in range(min(_SUSPECT * affordable // count, _MOST_BATCHES)))
-        differences = compare(sources, next(batches), label, rng, batches)
-    except Exception as error:  # The run has finished, and its other results must not be lost.
-        return NashCheck(omission=f"the comparison failed ({error_text(error)})")
-    return NashCheck(differences, omission if differences else _TOO_FEW_ROWS)
+    except Exception as error:
+        return _failed(error)
+    request = partial(Request, player.name, player.moves, model, "generate", count, rng, for_message=True)
+    batches = min(_SUSPECT * affordable // count, _MOST_BATCHES)
+    further = [request(threads=1) for _ in range(batches - 1)]
+    return _check(sources, request(), label, further, omission)
 
 
-@limited_threads(1)  # The rounding must not depend on the engine.
 def compare(
     sources: Sequence[Source],
     generated: Batch,
     label: str | None,
     rng: np.random.Generator,
-    further: Iterable[Batch] = (),
-) -> tuple[Difference, ...]:
+    further: Iterable[Request] = (),
+) -> Procedure[tuple[Difference, ...]]:
     """Returns `NashCheck.differences` for generated rows and the sources of a mixture.
 
-    A variable with wrong values also spoils the predictions of others, so distributions come first. `further`
-    generated rows are drawn only to confirm a suspicion.
+    A variable with wrong values also spoils the predictions of others, so distributions come first. The
+    `further` requests are made only to confirm a suspicion.
     """
-    found = _differences_of_values(sources, generated, label, rng, iter(further))
+    found = yield from _differences_of_values(sources, generated, label, rng, iter(further))
     found += text_differences(sources, generated, rng)
     failed = sorted((one for one in found if one.value > one.limit), key=lambda one: -one.value)
     if not failed:
@@ -95,9 +96,25 @@ def compare(
     return tuple(one for by_name in worst.values() for one in list(by_name.values())[:_MOST_REPORTED])
 
 
+def _check(
+    sources: Sequence[Source], first: Request, label: str | None, further: Sequence[Request], omission: str | None
+) -> Procedure[NashCheck]:
+    try:
+        generated = yield first
+        differences = yield from compare(sources, generated, label, first.rng, further)
+    except Exception as error:
+        return _failed(error)
+    return NashCheck(differences, omission if differences else _TOO_FEW_ROWS)
+
+
+def _failed(error: Exception) -> NashCheck:
+    """Returns the result after an error. The run has finished, and its other results must not be lost."""
+    return NashCheck(omission=f"the comparison failed ({error_text(error)})")
+
+
 def _differences_of_values(
-    sources: Sequence[Source], generated: Batch, label: str | None, rng: np.random.Generator, further: Iterator[Batch]
-) -> list[Difference]:
+    sources: Sequence[Source], generated: Batch, label: str | None, rng: np.random.Generator, further: Iterator[Request]
+) -> Procedure[list[Difference]]:
     """Returns all differences in numbers and single categories."""
     rows = compared_rows(sources, generated, rng)
     if rows is None:
@@ -107,11 +124,14 @@ def _differences_of_values(
     for _ in range(_CONFIRMATIONS):
         if not any(one.value > one.limit for one in losses):
             break
-        other_rows = compared_rows(sources, next(further, generated), rng) or rows
+        other = generated
+        if (request := next(further, None)) is not None:
+            other = yield request
+        other_rows = compared_rows(sources, other, rng) or rows
         repeated = {one.variable for one in utility_differences(other_rows, label, rng) if one.value > one.limit}
         losses = [one for one in losses if one.value <= one.limit or one.variable in repeated]
     found += losses
-    found += coverage_differences(sources, chain([generated], further), rng)
+    found += yield from coverage_differences(sources, generated, further, rng)
     return found
 
 

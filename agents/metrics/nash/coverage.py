@@ -7,15 +7,16 @@ distance between distributions, it does not shrink if the values are rare, or if
 The sets are intervals of numbers, single categories, and all categories that were never generated.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, Variable
-from ...models.protocol import Array, Source
+from ...models.protocol import Array, Request, Source
 from ...models.sampling import row_weights
+from ..procedures import Procedure
 from ..results import Difference
 from .rows import FARTHEST, ROWS, is_compared, sample_sources, standardised, values_of, worst_column
 
@@ -63,27 +64,27 @@ class _Shortfall(NamedTuple):
 
 
 def coverage_differences(
-    sources: Sequence[Source], batches: Iterable[Batch], rng: np.random.Generator
-) -> list[Difference]:
+    sources: Sequence[Source], first: Batch, further: Iterator[Request], rng: np.random.Generator
+) -> Procedure[list[Difference]]:
     """Returns the clearest shortfall of each variable that has a large one.
 
     Arguments:
-        batches: generated rows. Another batch is drawn only while a large shortfall may be due to chance.
+        first: generated rows.
+        further: requests for more. They are made only while a large shortfall may be due to chance.
     """
     private = sample_sources([source for source in sources if source.own], _PRIVATE_ROWS, rng)
     received = sample_sources([source for source in sources if not source.own], ROWS, rng)
-    generated: list[Batch] = []
+    generated = [first]
+    significance = _SIGNIFICANCE / len(first.space.names)
     differences: dict[Variable, list[Difference]] = {}
-    undecided: list[Variable] = []
-    for batch in batches:
-        generated.append(batch)
-        significance = _SIGNIFICANCE / len(batch.space.names)
-        for variable in undecided or filter(is_compared, batch.space):
+    undecided = list(filter(is_compared, first.space))
+    while True:
+        for variable in undecided:
             differences[variable] = list(_differences(variable, private, received, generated, significance))
         undecided = [variable for variable, found in differences.items() if any(map(_is_undecided, found))]
-        if not undecided:
-            break
-    return [one for found in differences.values() for one in found]
+        if not undecided or (request := next(further, None)) is None:
+            return [one for found in differences.values() for one in found]
+        generated.append((yield request))
 
 
 def _is_undecided(difference: Difference) -> bool:

@@ -143,10 +143,10 @@ class LocalExecutor:
         measure = measurements._function(self._game, absent, first=first, last=last)
         loop = begin_evaluation(max((player.moves for player in present.values()), default=0), len(present))
         answers = {}
-        for name, player in present.items():
-            answers[name] = measure(player, measurements.test_of(name))
+        for name, answer in measure.of_players(present.values(), measurements.test_of):
+            answers[name] = answer
             loop.finish("evaluating")
-        return by_field(answers)
+        return by_field({name: answers[name] for name in present})
 
     def player_state(self, name: Hashable) -> State:
         """Returns the state of one player."""

@@ -4,8 +4,9 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import Source
-from nashgossip.agents.metrics.nash.check import compare
 from nashgossip.games import Space, Variable
+
+from .comparing import compare
 
 LABEL = Variable("y", "categorical", categories=2)
 

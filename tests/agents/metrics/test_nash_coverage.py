@@ -4,8 +4,9 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import Source
-from nashgossip.agents.metrics.nash.check import compare
 from nashgossip.games import Space, Variable
+
+from .comparing import compare
 
 UNITS = np.array([1e-3, *np.ones(14), 1e3])
 SPACE = Space(

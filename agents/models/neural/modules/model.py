@@ -256,6 +256,11 @@ class ModuleModel:
             return self._stacked_kind
         return _SIDE_BY_SIDE if side_by_side.is_possible(instance) else None
 
+    @property
+    def parallel_calls(self) -> int:
+        """The number of threads in which such modules run side by side; see `Batchable`."""
+        return side_by_side.threads_for(self._placed.instance) if self.kind == _SIDE_BY_SIDE else 1
+
     def at_once(
         self, method: str, models: Sequence[ModuleModel], requests: Sequence[tuple[Any, ...]]
     ) -> Iterable[tuple[Any] | None]:

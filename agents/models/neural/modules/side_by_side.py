@@ -34,7 +34,7 @@ _REHEARSED_ROWS = 2
 
 def is_possible(instance: Instance) -> bool:
     """Returns whether a module is trained beside others that move with it."""
-    return instance.may_run_beside_others["training"] and _threads_for(instance) > 1
+    return instance.may_run_beside_others["training"] and threads_for(instance) > 1
 
 
 def run_in_threads(
@@ -43,12 +43,13 @@ def run_in_threads(
     """Calls the modules side by side, and yields their answers in order; see `Batchable.at_once`."""
     players = players_waited_for() or range(len(learners))
     calls = list(map(partial(_Call, task), players, learners, requests, strict=True))
-    threads = min(_threads_for(call.instance) for call in calls)
+    threads = min(threads_for(call.instance) for call in calls)
     _admit(calls)
     return (answer for block in blocks_of(calls, _CALLS_PER_THREAD * threads) for answer in _answers(block, threads))
 
 
-def _threads_for(instance: Instance) -> int:
+def threads_for(instance: Instance) -> int:
+    """Returns the number of such modules that this process may call at once."""
     return parallel_calls(instance.device) // instance.design.threads
 
 

@@ -104,7 +104,8 @@ def _inflates(variable: Variable, values: Array, step: Array, *, as_they_are: bo
     """
     if as_they_are:
         grid, values = ByteGrid.of(variable, values), values[:: max(1, len(values) // _MOST_ROWS)]
-        fraction = (values - grid.low) / (step.flat[0] or 1.0) % 1
+        positions = (values - grid.low) / (step.flat[0] or 1.0)
+        fraction = positions - np.floor(positions)  # `% 1` is several times slower.
         noise = step.flat[0] ** 2 * (fraction * (1 - fraction)).mean(axis=0)
     else:
         noise = (step**2).mean(axis=0) / 6

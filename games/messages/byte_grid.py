@@ -54,15 +54,17 @@ class ByteGrid:
         The result is `values` itself if all of them are levels, and a new array otherwise.
         """
         result = values
+        gaps = np.diff(self.levels, append=self.levels[-1])
         for block, part, codes in self._blocks(values):
             nearest = self.levels.take(codes)
             if (nearest == part).all():
                 continue
             if result is values:
                 result = values.copy()
-            below = codes - (nearest > part)
-            lower, upper = self.levels.take(below), self.levels.take(below + 1, mode="clip")
-            result.reshape(-1)[block] = np.where(rng.random(len(part)) * (upper - lower) < part - lower, upper, lower)
+            codes -= nearest > part
+            # Adding to the indices is several times faster than `np.where` with a random mask.
+            codes += rng.random(len(part)) * gaps.take(codes) < part - self.levels.take(codes)
+            self.levels.take(codes, mode="clip", out=result.reshape(-1)[block])
         return result
 
     def codes(self, values: Array) -> NDArray[np.uint8]:

@@ -9,6 +9,7 @@ import pytest
 from nashgossip.games import BatchError, Gaussian, Gossip, PlayerSpec, Space, Variable
 from nashgossip.games.checks.rounding_warning import RoundingWarning, warn_of_rounding
 from nashgossip.games.families import GaussianDiagonal
+from nashgossip.games.messages.byte_grid import ByteGrid
 from nashgossip.games.messages.encoding import message_bytes, pack_rows, unpack_rows
 from nashgossip.games.messages.rounding import round_rows, rounding_variance
 
@@ -80,3 +81,15 @@ def test_columns_of_different_scales_cause_a_warning_and_pixels_do_not():
     with warnings.catch_warnings(action="error"):
         for pixels in (np.eye(300, 2) / 255, np.eye(300, 2) / 16):
             warn_of_rounding([PlayerSpec(model=object, space=family.space, data=pixels, gossip=gossip)])
+
+
+@pytest.mark.parametrize(
+    ("bounds", "ends"), [({}, (0, 1)), ({}, (-3.3, 70.7)), ({"low": 0.1, "high": 0.9}, (0.1, 0.9))]
+)
+def test_a_value_is_rounded_up_if_its_random_number_is_below_its_share_of_the_gap(bounds, ends):
+    values = np.append(np.random.default_rng(0).uniform(*ends, 40_000), ends)
+    grid = ByteGrid.of(Variable("x", "real", **bounds), values)
+    lower = grid.levels[grid.levels.searchsorted(values, "right") - 1]
+    upper = grid.levels[grid.levels.searchsorted(values, "left")]
+    is_up = np.random.default_rng(1).random(len(values)) * (upper - lower) < values - lower
+    assert np.array_equal(grid.rounded(values, np.random.default_rng(1)), np.where(is_up, upper, lower))

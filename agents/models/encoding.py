@@ -114,7 +114,13 @@ class Encoding:
         decoded = dict(arrays)
         for name, (shift, scale) in self._changing.items():
             decoded[name] = arrays[name].astype(self._dtype) * scale + shift
-        return space.batch({v.name: _valid(v, decoded[v.name], rng).astype(v.dtype) for v in space})
+        valid = {}
+        for v in space:
+            values = _valid(v, decoded[v.name], rng)
+            values = values.astype(v.dtype, copy=values is decoded[v.name])
+            values.flags.writeable = False  # The array is new, so the batch need not copy it.
+            valid[v.name] = values
+        return space.batch(valid)
 
     def scale_of(self, name: str) -> Any:
         """Returns the number or the list by which a variable is divided."""
@@ -244,7 +250,7 @@ def _valid(variable: Variable, values: NDArray[Any], rng: np.random.Generator | 
     if values.dtype.kind != "f" or variable.bounds == (-math.inf, math.inf):
         return values
     # Double precision is needed, because float32 may round a bound outwards.
-    clipped = values.astype(np.float64).clip(*variable.bounds)
+    clipped = values.astype(np.float64, copy=False).clip(*variable.bounds)
     if variable.kind == "real":
         return clipped
     if not np.isfinite(values).all():

@@ -52,3 +52,11 @@ def test_a_bound_holds_that_single_precision_rounds_outwards():
 def test_a_discrete_value_that_is_not_finite_is_refused(value):
     with pytest.raises(BatchError, match="'b'"):
         Encoding().decode(Space((Variable("b", "binary"),)), {"b": np.array([value])})
+
+
+@pytest.mark.parametrize("bounds", [{}, {"low": 0.0, "high": 1.0}])
+def test_decoded_rows_do_not_share_the_output_of_the_model(bounds):
+    output = np.array([0.25, 0.5])
+    rows = Encoding().decode(Space((Variable("x", "real", **bounds),)), {"x": output})
+    output[0] = 1.0
+    assert rows["x"].tolist() == [0.25, 0.5]

@@ -164,8 +164,10 @@ def _narrowed(blocks: Sequence[Block], mixture: Matrix, label: str | None) -> tu
         target = next((block.columns for block in blocks if block.variable.name == label), columns[:0])
         count = _MOST_COLUMNS // 2 if len(target) else _MOST_COLUMNS
         chosen = np.concatenate([own[scattered(len(own), max(count // len(blocks), 1))] for _, own in blocks])
-        filled = np.nan_to_num(mixture)
-        relevant = columns[np.argsort(-relevance(filled[:, columns], filled[:, target]), kind="stable")]
+        relevant = columns[:0]
+        if len(target):
+            filled = np.nan_to_num(mixture)
+            relevant = columns[np.argsort(-relevance(filled[:, columns], filled[:, target]), kind="stable")]
         columns = np.unique(np.r_[chosen[scattered(len(chosen), count)], relevant[: _MOST_COLUMNS - count], target])
     kept = [Block(variable, np.flatnonzero(np.isin(columns, own))) for variable, own in blocks]
     return columns, [block for block in kept if len(block.columns)]

@@ -13,7 +13,8 @@ from .results import NashCheck
 type StoreModel = Callable[[int, State], State | None]
 """A function that writes the state of a model, given the position of its player in the graph.
 
-It returns a mapping that loads the state on demand, or None if it leaves the state to the driver.
+It returns a mapping that loads the state on demand, or None if it leaves the state to the driver. Several threads may
+call it at once.
 """
 
 

@@ -3,6 +3,7 @@
 import math
 from collections.abc import Callable, Generator, Hashable, Iterable, Iterator
 from dataclasses import dataclass
+from functools import partial
 from itertools import groupby
 from typing import Any, final
 
@@ -12,7 +13,7 @@ from ...games import Batch
 from ...games.exchange.settings import merges_parameters
 from ...games.model_hooks import DescribesComputation, RecordsLosses, implements
 from ...games.specs.classes import class_histogram
-from ..models.protocol import parallel_calls_of
+from ..models.protocol import State, parallel_calls_of
 from ..models.seeding import seeded_for
 from ..player import Player
 from . import measures
@@ -66,6 +67,7 @@ class PlayerMeasurement:
     def _procedure(self, player: Player, test: TestRows | None) -> Procedure[dict[str, Any]]:
         results: dict[str, Any] = {}
         found: dict[str, Any] = {}  # the fields of `Findings`
+        store: Callable[[], State | None] | None = None
         # Scores call a user's model in many ways, and each call may use the global random generators.
         with seeded_for(player.model, *player.key, player.moves):
             if self.rows:
@@ -89,7 +91,7 @@ class PlayerMeasurement:
             # An exponential family is not worth a file.
             has_generator = player.ready and player.spec.model is not None
             if self.last and has_generator and self.finishing.store_generator is not None:
-                found["generator"] = self.finishing.store_generator(player.key[1], player.model.state())
+                store = partial(self.finishing.store_generator, player.key[1], player.model.state())
             if self.last and implements(player.model, RecordsLosses):
                 found["losses"] = player.model._recorded_loss_curve()
             if self.last and implements(player.model, DescribesComputation):
@@ -100,6 +102,8 @@ class PlayerMeasurement:
                 found["nash_check"] = prepare_check(player)
         if isinstance(check := found.get("nash_check"), Generator):
             found["nash_check"] = yield from check
+        if store is not None:  # After a check, it writes while other players compute.
+            found["generator"] = store()
         if found:
             results["_findings"] = Findings(**found)
         return results

@@ -4,8 +4,10 @@ Each file is written by the process of its player, and is read on demand.
 """
 
 import socket
+import threading
 from collections import UserDict
 from collections.abc import Mapping
+from contextlib import nullcontext
 from functools import cached_property
 from pathlib import Path
 from typing import Any, final
@@ -15,6 +17,9 @@ from .checkpoints import CheckpointError, CheckpointStore
 from .paths import RunPath
 from .stored import holds_run
 from .tree_files import write_tree
+
+_USING_REMOTE_STORAGE = threading.Lock()
+"""Threads take turns, because some clients, such as that of SFTP, are not thread-safe."""
 
 
 @final
@@ -46,12 +51,13 @@ def store_model(
     """
     stored = StoredState(folder, position)
     try:
-        if not holds_run(folder.parent):  # This node does not share the storage.
-            return None
-        stored.store.folder.mkdir(parents=True, exist_ok=True)
-        # `write_index` synchronises the files, but it cannot reach the caches of another machine.
-        is_elsewhere = index_host not in (None, socket.gethostname())
-        write_tree(stored.store.file(position), state, durable=is_elsewhere)
+        with nullcontext() if isinstance(folder, Path) else _USING_REMOTE_STORAGE:
+            if not holds_run(folder.parent):  # This node does not share the storage.
+                return None
+            stored.store.folder.mkdir(parents=True, exist_ok=True)
+            # `write_index` synchronises the files, but it cannot reach the caches of another machine.
+            is_elsewhere = index_host not in (None, socket.gethostname())
+            write_tree(stored.store.file(position), state, durable=is_elsewhere)
     except Exception:  # The errors of remote storages have no common base class.
         return None
     return stored

@@ -75,6 +75,9 @@ def test_large_modules_are_checked_in_threads_with_the_same_results(monkeypatch,
     settings |= {"play.baseline": False, "data.holdout": 0, "data.test_share": 0}
     findings = measuring.Findings
 
+    def files(threads):
+        return [file.read_bytes() for file in sorted((tmp_path / str(threads)).glob("models/players/*"))]
+
     def checks(threads):
         found = []
         monkeypatch.setattr(side_by_side, "parallel_calls", lambda device: threads)
@@ -86,4 +89,6 @@ def test_large_modules_are_checked_in_threads_with_the_same_results(monkeypatch,
     assert len(alone) == PLAYERS
     assert all("utility" in [one.measure for one in check.differences] for check in alone.values())
     assert checks(2) == alone
+    assert len(files(1)) == PLAYERS
+    assert files(2) == files(1)
     assert not any(SAMPLED_IN_MAIN_THREAD[-3 * PLAYERS :])

@@ -1,8 +1,10 @@
-"""Measures and finishes one player, in the process where it lives."""
+"""Measures and finishes players, in the process where they live."""
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Generator, Hashable, Iterable, Iterator
 from dataclasses import dataclass
+from functools import partial
+from itertools import groupby
 from typing import Any, final
 
 import numpy as np
@@ -11,10 +13,12 @@ from ...games import Batch
 from ...games.exchange.settings import merges_parameters
 from ...games.model_hooks import DescribesComputation, RecordsLosses, implements
 from ...games.specs.classes import class_histogram
+from ..models.protocol import State, parallel_calls_of
 from ..models.seeding import seeded_for
 from ..player import Player
 from . import measures
 from .finishing import Findings, Finishing
+from .procedures import Procedure, run_alone, run_together
 from .results import WITHOUT_ROWS, TestRows
 
 type ScorePlayer = Callable[[Player, TestRows | None, dict[str, Any], dict[str, Any]], None]
@@ -50,8 +54,20 @@ class PlayerMeasurement:
 
     def __call__(self, player: Player, test: TestRows | None) -> dict[str, Any]:
         """Returns the results by the fields of `Observation` that they belong to. `test` is the player's test rows."""
+        return run_alone(self._procedure(player, test))
+
+    def of_players(
+        self, players: Iterable[Player], test_of: Callable[[Hashable], TestRows | None]
+    ) -> Iterator[tuple[Hashable, dict[str, Any]]]:
+        """Yields the name and the results of each player as it finishes. They are those of separate calls."""
+        for threads, alike in groupby(players, lambda player: parallel_calls_of(player.model)):
+            procedures = ((player.name, self._procedure(player, test_of(player.name))) for player in alike)
+            yield from run_together(procedures, threads=threads)
+
+    def _procedure(self, player: Player, test: TestRows | None) -> Procedure[dict[str, Any]]:
         results: dict[str, Any] = {}
         found: dict[str, Any] = {}  # the fields of `Findings`
+        store: Callable[[], State | None] | None = None
         # Scores call a user's model in many ways, and each call may use the global random generators.
         with seeded_for(player.model, *player.key, player.moves):
             if self.rows:
@@ -75,15 +91,19 @@ class PlayerMeasurement:
             # An exponential family is not worth a file.
             has_generator = player.ready and player.spec.model is not None
             if self.last and has_generator and self.finishing.store_generator is not None:
-                found["generator"] = self.finishing.store_generator(player.key[1], player.model.state())
+                store = partial(self.finishing.store_generator, player.key[1], player.model.state())
             if self.last and implements(player.model, RecordsLosses):
                 found["losses"] = player.model._recorded_loss_curve()
             if self.last and implements(player.model, DescribesComputation):
                 found["computation"] = player.model._computation()
             if self.checks and player.name not in self.finishing.unchecked:
-                from .nash.check import check_player
+                from .nash.check import prepare_check
 
-                found["nash_check"] = check_player(player)
+                found["nash_check"] = prepare_check(player)
+        if isinstance(check := found.get("nash_check"), Generator):
+            found["nash_check"] = yield from check
+        if store is not None:  # After a check, it writes while other players compute.
+            found["generator"] = store()
         if found:
             results["_findings"] = Findings(**found)
         return results

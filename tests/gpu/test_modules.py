@@ -11,7 +11,7 @@ from torch import nn
 from nashgossip.agents.models.neural import ModuleModel
 
 from ..agents.models.neural.contract.test_devices import SPACE, NamesTheGPU, move, player
-from ..agents.models.neural.contract.test_stacks import assert_same_messages, group
+from ..agents.models.neural.contract.test_stacks import assert_same_messages, group, reasons
 from ..agents.models.neural.contract.ways import SIZE, WAYS, Plain, TrainsALooseTensor
 from ..stored_states import through_store
 
@@ -35,7 +35,10 @@ def test_a_module_continues_exactly_on_its_device_and_also_on_the_cpu(name, tmp_
 
 @pytest.mark.parametrize("name", WAYS)
 def test_a_group_sends_what_each_player_sends_alone(name):
-    assert_same_messages(group(WAYS[name].module, "auto"), group(WAYS[name].module, "auto"), range(3))
+    module, stacks, _ = WAYS[name]
+    models = group(module, "auto")
+    assert_same_messages(models, group(module, "auto"), range(3))
+    assert reasons(models) == {None} or not stacks
 
 
 def test_a_tensor_that_is_no_parameter_is_trained_and_the_counts_of_adam_stay_on_the_cpu():

@@ -87,7 +87,7 @@ class Instance:
         self.has_own_stream = False
         is_large = False
         if layout is not None:
-            too_large = _size_obstacle(design, layout)
+            too_large = _size_obstacle(design, layout) if self.device.type == "cpu" else None
             # The stream slows a small module that plays alone by up to a third.
             self.has_own_stream = too_large is not None or design.game_size >= FEWEST_STACKED
             is_large = too_large is not None and design.stacked
@@ -98,7 +98,7 @@ class Instance:
             else:
                 self.member.obstacle = too_large
         self.most_sampled = MOST_SAMPLED
-        if self.has_own_stream:
+        if self.has_own_stream and self.device.type == "cpu":
             cached_rows = max(_CACHED_VALUES // math.prod(design.shape), _FEWEST_SAMPLED)
             self.most_sampled = min(cached_rows, MOST_SAMPLED)
         self.may_run_beside_others: dict[Task, bool] = dict.fromkeys(("training", "sampling"), is_large)
@@ -361,8 +361,8 @@ class Instance:
 
 def _layout_of(mode: ModeSwitch, device: torch.device) -> Layout:
     """Returns the present layout of a module, or raises `UnstackableError` if it must always be computed alone."""
-    if device.type != "cpu":
-        raise UnstackableError("they are on a GPU")
+    if device.type not in ("cpu", "cuda"):
+        raise UnstackableError(f"they are on the device {device.type}")
     if any(type(part).train is not nn.Module.train for part in mode.network.modules()):
         raise UnstackableError("a layer has its own method train")
     layout = layout_of(mode.network)

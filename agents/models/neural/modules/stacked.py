@@ -23,6 +23,9 @@ from .randomness.draws import Draws
 _VALUES_PER_STACK = 2**21
 """The number of weights and of values in the rows of one call up to which modules share a stack."""
 
+_VALUES_ON_GPU = 2**25
+"""The same on a GPU, where the weights, Adam's state and the temporary tensors of a stack then take about 1 GB."""
+
 
 def run_in_stacks(
     task: Task, learners: Sequence[Learner], requests: Sequence[tuple[Any, ...]]
@@ -79,7 +82,8 @@ def _alike(task: Task, instances: Sequence[Instance], orders: Sequence[tuple[int
 def _widest(task: Task, instance: Instance, size: int) -> int:
     rows = instance.design.batch if task == "training" else size
     values = sum(map(Tensor.numel, instance.member.layout.tensors)) + rows * int(np.prod(instance.design.shape))
-    return max(_VALUES_PER_STACK // values, FEWEST_STACKED)
+    most = _VALUES_PER_STACK if instance.device.type == "cpu" else _VALUES_ON_GPU
+    return max(most // values, FEWEST_STACKED)
 
 
 def _jobs_of(task: Task, learners: Sequence[Learner], orders: Sequence[tuple[int, Any]]) -> list[Any]:
@@ -104,7 +108,7 @@ def _train(first: Instance, jobs: Sequence[Training], stack: Stack) -> list[list
     x = first.tensor(np.concatenate([job.x for job in jobs]))
     y = first.tensor(np.concatenate([job.y for job in jobs]))
     minibatches = first.tensor(np.array([job.minibatches for job in jobs]) + starts[:, None, None])
-    rates = torch.from_numpy(np.array([job.rates for job in jobs]))
+    rates = torch.from_numpy(np.array([job.rates for job in jobs])).to(first.device)
     streams = _Streams(first, jobs)
     losses = []
     for rows, step_rates in zip(minibatches.unbind(1), rates.unbind(1), strict=True):

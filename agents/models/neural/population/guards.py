@@ -27,7 +27,7 @@ from .....topology._support.values.blocks import blocks_of
 from ...seeding import global_states
 from ..tensors import as_array
 from ..trainer.errors import LossError
-from ..trainer.kernels import parallel_calls
+from ..trainer.kernels import exact_convolutions, parallel_calls
 from .layout import UnstackableError, structure_of, with_tensors
 from .member import Member, Task
 from .stack import Stack, Values
@@ -79,7 +79,8 @@ def run_stacks(task: Task, works: Sequence[Work]) -> list[Any]:
     """
     if not works:
         return []
-    with works[0].members[0].trainer.running(0, trains=task == "training"), warnings.catch_warnings():
+    trainer = works[0].members[0].trainer
+    with trainer.running(0, trains=task == "training"), exact_convolutions(), warnings.catch_warnings():
         warnings.filterwarnings("error", "There is a performance drop")  # `vmap` would loop over the networks.
         Population.of([member for work in works for member in work.members])
         runs = [_Run(task, work) for work in works]

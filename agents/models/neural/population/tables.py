@@ -9,6 +9,7 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
+from ..tensors import as_array
 from ..trainer.adam import HeldStates, Moments, copy_moments
 from .member import Member, Seat
 
@@ -75,9 +76,10 @@ class Population:
         return host
 
     @cached_property
-    def arrays(self) -> list[NDArray[Any]]:
-        """NumPy's views of `steps` and of the shaped tables, from which single rows are read faster."""
-        return [self.steps.numpy(), *(table.shaped.numpy() for table in self.tables)]
+    def arrays(self) -> list[Any]:
+        """Views of `steps` and of the shaped tables. On the CPU they are NumPy's, whose rows are read faster."""
+        tensors = [self.steps, *(table.shaped for table in self.tables)]
+        return [one.numpy() for one in tensors] if self.steps.is_cpu else tensors
 
     def take(self, rows: Tensor, *, with_moments: bool) -> list[Table]:
         """Returns copies of these rows of all tables."""
@@ -108,7 +110,11 @@ class Population:
             parameters = member.layout.trained
             adam = member.trainer.adam
             states = _AdamStates(self, row, parameters)
-            if before := adam.arrays():
+            if not self.steps.is_cpu:
+                for parameter in filter(adam.state.__contains__, parameters):
+                    for key, view in states[parameter].items():
+                        view.copy_(adam.state[parameter][key])
+            elif before := adam.arrays():
                 for parameter, views in states.arrays().items():
                     if parameter in before:
                         copy_moments(views, before[parameter])
@@ -129,13 +135,16 @@ class _AdamStates(HeldStates):
         self._parameters = parameters
 
     def arrays(self) -> dict[Tensor, Moments]:
-        """Returns views of the state of each parameter."""
+        """Returns the state of each parameter, as views if it is on the CPU."""
         row = self._row
         steps, *tables = self._population.arrays
-        return {
+        states = {
             parameter: {"step": steps[row, k, ...], "exp_avg": table[1, row, ...], "exp_avg_sq": table[2, row, ...]}
             for k, (parameter, table) in enumerate(zip(self._parameters, tables, strict=True))
         }
+        if isinstance(steps, Tensor):
+            return {p: {key: as_array(one) for key, one in state.items()} for p, state in states.items()}
+        return dict(states)
 
     def __getitem__(self, parameter: Tensor) -> dict[str, Tensor]:
         for k, own in enumerate(self._parameters):
@@ -163,7 +172,7 @@ def _empty_table(parameter: Tensor, capacity: int) -> Table:
     return Table(parameter.new_empty(3, capacity, size), tuple(parameter.shape), torch.empty_like(parameter).stride())
 
 
-def _tensor_in(table: NDArray[Any], *index: int) -> Tensor:
+def _tensor_in(table: NDArray[Any] | Tensor, *index: int) -> Tensor:
     """Returns a tensor in a part of an array. Unlike a view of torch, it is copied and pickled without the rest."""
-    as_array: Any = (*index, ...)  # A scalar would be a copy.
-    return torch.from_numpy(table[as_array])
+    part: Any = table[*index, ...]  # A scalar would be a copy.
+    return torch.from_dlpack(part) if isinstance(part, Tensor) else torch.from_numpy(part)

@@ -27,7 +27,7 @@ class HeldStates(Mapping[Tensor, dict[str, Tensor]]):
 
     @abstractmethod
     def arrays(self) -> dict[Tensor, Moments]:
-        """Returns views of the state of each parameter, without creating its tensors."""
+        """Returns the state of each parameter without creating its tensors. On the CPU, the arrays are views."""
 
 
 @final
@@ -122,7 +122,9 @@ class Adam:
             ValueError: the number of values does not fit the parameters.
         """
         loaded = _unpacked([self.parameters[k] for k in saved["used"]], np.array(saved["values"]))
-        held = self.state.arrays() if isinstance(self.state, HeldStates) else {}
+        held = {}
+        if isinstance(self.state, HeldStates) and all(p.is_cpu for p in loaded):  # Other arrays are no views.
+            held = self.state.arrays()
         if not held or held.keys() != loaded.keys():
             self.state = _SavedStates(loaded)
             return

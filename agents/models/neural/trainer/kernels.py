@@ -4,6 +4,7 @@ import os
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from functools import cache
+from typing import Any
 
 import torch
 import torch.utils.deterministic
@@ -36,6 +37,18 @@ def use_threads(count: int) -> None:
     """
     if torch.get_num_threads() != count:
         torch.set_num_threads(count)
+
+
+@contextmanager
+def exact_convolutions() -> Iterator[None]:
+    """Keeps a GPU from rounding the inputs of convolutions to TF32 in the block, so that results can be compared."""
+    flags: Any = torch.backends.cudnn.conv  # type: ignore[attr-defined]
+    before = flags.fp32_precision
+    flags.fp32_precision = "ieee"
+    try:
+        yield
+    finally:
+        flags.fp32_precision = before
 
 
 @contextmanager

@@ -21,6 +21,8 @@ _ROUNDS = (30, 0xBF58476D1CE4E5B9 - 2**64), (27, 0x94D049BB133111EB - 2**64), (3
 PRECISION = {torch.float32: 24, torch.float64: 53}
 """The number of random bits in a float of each type."""
 
+_CPU = torch.device("cpu")
+
 _SMALL_DRAW = 2048
 """The size up to which the fixed cost of a draw outweighs that of its numbers."""
 
@@ -52,11 +54,17 @@ class CounterStream:
         self._bits: Tensor | None = None
         self._converted: dict[tuple[Conversion, torch.dtype], NDArray[np.generic]] = {}
 
-    def read(self, start: int, shape: Sequence[int], convert: Conversion, dtype: torch.dtype) -> Tensor:
+    def read(
+        self, start: int, shape: Sequence[int], convert: Conversion, dtype: torch.dtype, device: torch.device = _CPU
+    ) -> Tensor:
         """Returns the converted numbers from position `start` on, in a new tensor."""
         size = math.prod(shape)
         self._reads += 1
-        if isinstance(self._seed, Tensor) or size > _SMALL_DRAW or self._reads <= _SINGLE_DRAWS:
+        if isinstance(self._seed, Tensor):
+            return convert(random_bits(self._seed.to(device), start, shape), dtype)
+        if device != _CPU:
+            return convert(random_bits(torch.full((), self._seed, device=device), start, shape), dtype)
+        if size > _SMALL_DRAW or self._reads <= _SINGLE_DRAWS:
             return convert(random_bits(self._seed, start, shape), dtype)
         if self._bits is None or not self._start <= start <= self._start + _BLOCK - size:
             self._start = start
@@ -76,11 +84,11 @@ def random_bits(seed: int | Tensor, start: int, shape: Sequence[int]) -> Tensor:
     >>> hex(random_bits(0, 0, (2,))[1].item())
     '0x6e789e6aa1b965f4'
     """
-    positions = np.arange(start + 1, start + 1 + math.prod(shape), dtype=np.int64) * _INCREMENT
+    ends = start + 1, start + 1 + math.prod(shape)
     if isinstance(seed, Tensor):
-        bits = _mixed(torch.from_numpy(positions) + seed)
+        bits = _mixed(torch.arange(*ends, device=seed.device) * _INCREMENT + seed)
     else:  # The same operations are faster in NumPy.
-        bits = torch.from_numpy(_mixed(positions + seed))
+        bits = torch.from_numpy(_mixed(np.arange(*ends, dtype=np.int64) * _INCREMENT + seed))
     return bits.view(tuple(shape))
 
 

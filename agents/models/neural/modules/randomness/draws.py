@@ -69,7 +69,7 @@ class Draws(TorchFunctionMode):
         if func is torch.empty:
             result = func(*args, **options)
             if isinstance(self._seed, Tensor):  # Distributions fill it, so it must differ between the players.
-                return self._seed.new_empty(result.shape, dtype=result.dtype)
+                return self._seed.new_empty(result.shape, dtype=result.dtype, device=result.device)
             return result
         if func is torch.nn.functional.dropout and not (options["training"] and options["p"]):
             return func(*args, **options)
@@ -92,11 +92,11 @@ class Draws(TorchFunctionMode):
         if _may_be_recomputed():
             raise UnsupportedCallError("their code may draw again in the backward pass")
 
-    def _bits(self, shape: Sequence[int], convert: Conversion = as_bits, dtype: torch.dtype = torch.int64) -> Tensor:
+    def _bits(self, like: Tensor, convert: Conversion = as_bits, dtype: torch.dtype = torch.int64) -> Tensor:
         start = self.position
         if self._is_alone:
             start = self._starts.setdefault(int(torch.randint(2**62, (), device="cpu")), start)
-        numbers = self._stream.read(start, shape, convert, dtype)
+        numbers = self._stream.read(start, like.shape, convert, dtype, like.device)
         self.position = max(self.position, start + numbers.numel())
         return numbers
 

@@ -1,4 +1,4 @@
-"""Torch's usual random functions on the CPU, computed from given random bits.
+"""Torch's usual random functions, computed from given random bits.
 
 Each takes a source of bits, and then the arguments of the function that it replaces. It changes nothing before it has
 accepted them.
@@ -17,9 +17,9 @@ _WIDEST_RANGE = 2**32
 
 
 class Bits(Protocol):
-    """A function that returns the next `random_bits` in a shape, converted to numbers of a type."""
+    """A function that returns the next `random_bits`, converted, in the shape and on the device of a tensor."""
 
-    def __call__(self, shape: Sequence[int], convert: Conversion = as_bits, dtype: torch.dtype = torch.int64) -> Tensor:
+    def __call__(self, like: Tensor, convert: Conversion = as_bits, dtype: torch.dtype = torch.int64) -> Tensor:
         """Advances the stream."""
 
 
@@ -32,22 +32,22 @@ class UnsupportedCallError(Exception):
 
 def _rand(bits: Bits, *size: Any, **options: Any) -> Tensor:
     like = _floats(_template(torch.empty, *size, **options))
-    return bits(like.shape, as_uniform, like.dtype)
+    return bits(like, as_uniform, like.dtype)
 
 
 def _randn(bits: Bits, *size: Any, **options: Any) -> Tensor:
     like = _floats(_template(torch.empty, *size, **options))
-    return bits(like.shape, as_normal, like.dtype)
+    return bits(like, as_normal, like.dtype)
 
 
 def _rand_like(bits: Bits, input: Tensor, **options: Any) -> Tensor:
     like = _floats(_template(torch.empty_like, input, **options))
-    return _in_layout(bits(like.shape, as_uniform, like.dtype), like)
+    return _in_layout(bits(like, as_uniform, like.dtype), like)
 
 
 def _randn_like(bits: Bits, input: Tensor, **options: Any) -> Tensor:
     like = _floats(_template(torch.empty_like, input, **options))
-    return _in_layout(bits(like.shape, as_normal, like.dtype), like)
+    return _in_layout(bits(like, as_normal, like.dtype), like)
 
 
 def _randint(bits: Bits, *arguments: Any, dtype: torch.dtype | None = None, **options: Any) -> Tensor:
@@ -67,7 +67,7 @@ def _randint_like(bits: Bits, like: Tensor, /, *arguments: Any, **options: Any) 
 def _randperm(bits: Bits, n: int, *, dtype: torch.dtype | None = None, **options: Any) -> Tensor:
     like = _template(torch.empty, n, dtype=dtype or torch.int64, **options)
     _require(like.dtype == torch.int64 and like.dim() == 1)
-    return bits(like.shape).argsort()
+    return bits(like).argsort()
 
 
 def _normal(bits: Bits, mean: Any, std: Any = 1.0, size: Sequence[int] | None = None, **options: Any) -> Tensor:
@@ -80,7 +80,7 @@ def _normal(bits: Bits, mean: Any, std: Any = 1.0, size: Sequence[int] | None = 
         _require(not tensors)
         like = _floats(_template(torch.empty, size, **options))
     _require(std >= 0)
-    result: Tensor = bits(like.shape, as_normal, like.dtype) * std + mean
+    result: Tensor = bits(like, as_normal, like.dtype) * std + mean
     return result
 
 
@@ -98,16 +98,16 @@ def _multinomial(bits: Bits, input: Tensor, num_samples: int, replacement: bool 
     total = ends[..., -1:]
     _require((weights >= 0).all() & (total > 0).all() & total.isfinite().all())
     if replacement or num_samples == 1:
-        points = bits((*weights.shape[:-1], num_samples), as_uniform, torch.float64)
+        points = bits(total.expand(*weights.shape[:-1], num_samples), as_uniform, torch.float64)
         bounds = points.new_empty(ends.shape).copy_(ends / total)  # Under `vmap`, they must be laid out like these.
         return torch.searchsorted(bounds, points, right=True)
     _require(num_samples <= weights.shape[-1])
-    return (weights / _exponentials(bits, weights.shape)).topk(num_samples).indices
+    return (weights / _exponentials(bits, weights)).topk(num_samples).indices
 
 
 def _uniform_(bits: Bits, out: Tensor, low: float = 0.0, high: float = 1.0, /) -> Tensor:
     _require(low <= high)
-    drawn = bits(_floats(out).shape, as_uniform, out.dtype)
+    drawn = bits(_floats(out), as_uniform, out.dtype)
     if (low, high) != (0, 1):
         drawn = drawn * (high - low) + low
         drawn = drawn.where(drawn < high, low)  # Rounding can reach the end, which is excluded.
@@ -116,7 +116,7 @@ def _uniform_(bits: Bits, out: Tensor, low: float = 0.0, high: float = 1.0, /) -
 
 def _normal_(bits: Bits, out: Tensor, mean: float = 0.0, std: float = 1.0) -> Tensor:
     _require(std >= 0)
-    return out.copy_(bits(_floats(out).shape, as_normal, out.dtype) * std + mean)
+    return out.copy_(bits(_floats(out), as_normal, out.dtype) * std + mean)
 
 
 def _bernoulli_(bits: Bits, out: Tensor, p: Any = 0.5) -> Tensor:
@@ -125,7 +125,7 @@ def _bernoulli_(bits: Bits, out: Tensor, p: Any = 0.5) -> Tensor:
 
 def _exponential_(bits: Bits, out: Tensor, lambd: float = 1.0) -> Tensor:
     _require(lambd > 0)
-    return out.copy_(_exponentials(bits, _floats(out).shape) / lambd)
+    return out.copy_(_exponentials(bits, _floats(out)) / lambd)
 
 
 def _random_(bits: Bits, out: Tensor, /, *bounds: int) -> Tensor:
@@ -135,7 +135,7 @@ def _random_(bits: Bits, out: Tensor, /, *bounds: int) -> Tensor:
 
 def _dropout(bits: Bits, values: Tensor, p: float, training: bool, inplace: bool) -> Tensor:
     _require(training and 0 < p < 1)
-    is_kept = bits(_floats(values).shape) >= int((p - 0.5) * 2**64)
+    is_kept = bits(_floats(values)) >= int((p - 0.5) * 2**64)
     factors = is_kept.to(values.dtype).div_(1 - p)
     return values.mul_(factors) if inplace else values * factors
 
@@ -168,19 +168,19 @@ def _integers(bits: Bits, like: Tensor, *bounds: Any) -> Tensor:
     low, high = map(int, bounds if len(bounds) == 2 else (0, *bounds))
     largest = _WIDEST_RANGE // 2 if like.dtype != torch.float32 else 2 ** PRECISION[torch.float32]
     _require(-largest <= low < high <= largest)
-    return (bits(like.shape).remainder(high - low) + low).to(like.dtype)
+    return (bits(like).remainder(high - low) + low).to(like.dtype)
 
 
 def _coins(bits: Bits, like: Tensor, p: Any) -> Tensor:
     _require(_is_plain(like))
     _require((p >= 0) & (p <= 1))
-    heads: Tensor = bits(like.shape, as_uniform, torch.float64) < p
+    heads: Tensor = bits(like, as_uniform, torch.float64) < p
     return heads
 
 
-def _exponentials(bits: Bits, shape: Sequence[int]) -> Tensor:
+def _exponentials(bits: Bits, like: Tensor) -> Tensor:
     """Returns standard exponential numbers in double precision. They are above 0."""
-    return -bits(shape, as_uniform, torch.float64).clamp(min=2.0**-54).log()
+    return -bits(like, as_uniform, torch.float64).clamp(min=2.0**-54).log()
 
 
 def _template(empty: Callable[..., Tensor], *arguments: Any, **options: Any) -> Tensor:
@@ -201,7 +201,7 @@ def _floats(tensor: Tensor) -> Tensor:
 
 
 def _is_plain(tensor: Tensor) -> bool:
-    return tensor.is_cpu and tensor.layout == torch.strided and not tensor.is_nested
+    return (tensor.is_cpu or tensor.is_cuda) and tensor.layout == torch.strided and not tensor.is_nested
 
 
 def _has_no_gradient(*tensors: Tensor) -> bool:

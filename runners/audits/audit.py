@@ -26,7 +26,7 @@ from ..engines.published import NoBatchesError, PublishedBatch, read_published
 from ..experiments.experiment import Experiment
 from ..experiments.files.loading import load_stored, written_content
 from ..experiments.sections.model.devices import on_present_devices
-from ..runs.continuing import require_same_rows, require_same_rules
+from ..runs.continuing import require_known_rows, require_same_rows
 from ..runs.leaks import measures_leak
 from ..runs.provenance import requests_in
 from ..runs.run import Run
@@ -137,7 +137,7 @@ def audit_run(
         raise NoBatchesError(
             f"{directory.path} has kept no published batches (audit.batches is 0); play it again with audit.batches=20"
         )
-    require_same_rules(directory)
+    require_known_rows(directory)
     experiment, notes = on_present_devices(load_stored(directory.folder))
     game = game_with_rows(directory.folder, experiment)
     if experiment.data.where == "driver":  # Otherwise the run's hash covers no rows.

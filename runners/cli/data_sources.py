@@ -12,7 +12,7 @@ from ..experiments.drafting.draft import draft_experiment
 from ..experiments.experiment import ExperimentError
 from ..experiments.files.loading import experiment_names, load_experiment, load_stored
 from ..experiments.files.overrides import with_settings
-from ..runs.continuing import require_same_rules
+from ..runs.continuing import require_known_rows
 from ..runs.run import Run
 from ..storage.paths import RunPath, run_path
 
@@ -52,7 +52,7 @@ def _view_refused(path: Path, settings: Sequence[str], refusal: ValueError) -> D
 
 def _view_run(directory: RunPath, settings: Sequence[str]) -> DataView:
     """Describes the data of a run, with the reasons that it has stored for leaving columns out."""
-    require_same_rules(Run.existing(directory))
+    require_known_rows(Run.existing(directory))
     view = view_data(load_stored(directory, settings, needs=("data.", "topology.")))
     file = directory / "columns.json"
     if not file.is_file():

@@ -33,7 +33,7 @@ from ..experiments.prepare import Prepared, prepare
 from ..experiments.present_gpus import on_present_gpus
 from ..experiments.sections.player_names import node_named
 from ..running import Planned, finished, open_run, play_experiment
-from ..runs.continuing import require_same_rules, require_same_run, require_same_texts
+from ..runs.continuing import require_current_run, require_same_run
 from ..runs.frames import RECORD_FRAMES, record_frame
 from ..runs.provenance import ASSUMPTIONS, Request, requests_in
 from ..runs.recording.message_log import logged_moves, messages_frame, used_messages
@@ -335,7 +335,7 @@ def continued(run: Run, settings: Settings, *, progress: bool) -> LiveGame:
     Of the `settings`, only the address of a cluster applies, which the user must confirm.
     """
     address = [one for one in overrides_of(settings) if setting_key(one) == "cluster.address"]
-    require_same_rules(run, resumes=True)
+    require_current_run(run)
     with accepting_side_effects() as identified:
         experiment = load_stored(run.folder, ["observe={}", *address], to_play=True)  # Trackers stay behind.
         code = code_identities(experiment)
@@ -345,7 +345,6 @@ def continued(run: Run, settings: Settings, *, progress: bool) -> LiveGame:
         ready = prepare(experiment)
     require_forkable(ready)
     require_same_run(run, ready)
-    require_same_texts(run, ready.preprocessors)
     with optional_display(wanted=False) as display:
         for note in notes:
             display.say(note, warning=True)

@@ -1,40 +1,29 @@
 """Checks that a stored run is continued or evaluated on the rows that it was played with."""
 
-from collections.abc import Iterable
-
 from ...agents.plugins import lost_states
 from ...games import FleetGame, Game
-from ...games.data.preprocessing.preprocessor import Preprocessor
 from ...games.privacy import PrivacyError
-from ...topology._support.notes import has_kind
 from ..experiments.experiment import inputs_of, releases_folder
 from ..experiments.files.overwriting import check_directory
 from ..experiments.prepare import Prepared
 from ..storage.checkpoints import CheckpointError, stores_in
+from ..storage.formats import has_reproducible_game
 from .directory import RunDirectoryError
-from .outdated import refusal, stored_rules
+from .outdated import outdated_experiment, refusal
 from .provenance import ROWS_HASH, rows_hash
 from .run import Run
 
 
-def require_same_rules(run: Run, *, resumes: bool = False) -> None:
-    """Refuses a run of an outdated format whose rows or noise may differ now. It reads no data, and writes nothing.
+def require_current_run(run: Run) -> None:
+    """Raises `RunDirectoryError` for a run of a release before 0.11. It reads no data, and writes nothing."""
+    if _is_outdated(run):
+        raise RunDirectoryError(refusal(run.path))
 
-    Arguments:
-        resumes: whether its checkpoints are needed too.
 
-    Raises:
-        RunDirectoryError: the message names the commit that can finish the run.
-    """
-    experiment = run.experiment.model_dump()
-    rules = stored_rules(run.folder / "experiment.yaml")
-    if rules is None:
-        return
-    reason = rules.other_rows(experiment)
-    if reason is None and resumes:
-        reason = rules.other_checkpoints()
-    if reason is not None:
-        raise RunDirectoryError(refusal(run.path, reason))
+def require_known_rows(run: Run) -> None:
+    """Like `require_current_run`, but accepts an older run if every release gives it the same rows."""
+    if not has_reproducible_game(run.experiment.model_dump()):
+        require_current_run(run)
 
 
 def require_same_run(run: Run, ready: Prepared) -> None:
@@ -79,8 +68,6 @@ def require_whole_state(run: Run) -> None:
             )
 
 
-def require_same_texts(run: Run, preprocessors: Iterable[Preprocessor]) -> None:
-    """Refuses a run without a hash of its rows if its texts have been normalised now, which they were not then."""
-    notes = [note for preprocessor in preprocessors for note in preprocessor.template.notes]
-    if any(has_kind(note, "normalised") for note in notes) and ROWS_HASH not in run.about:
-        raise RunDirectoryError(refusal(run.path, "its texts were not normalised"))
+def _is_outdated(run: Run) -> bool:
+    """An older run that 0.11 has resumed counts as current. It has a hash of its rows, and 0.10.0 cannot open it."""
+    return ROWS_HASH not in run.about and outdated_experiment(run.folder / "experiment.yaml") is not None

@@ -1,22 +1,24 @@
-"""The rules of runs and studies in outdated formats, and the refusal to continue them."""
+"""Recognises the runs and studies of releases before 0.11, which open but cannot continue."""
+
+from typing import Any
 
 from ..experiments.files.plain_yaml import read_yaml
-from ..storage.formats import LAST_WITH_RULES, StoredRules, is_outdated
+from ..storage.formats import LAST_OUTDATED_RELEASE, is_outdated
 from ..storage.paths import RunPath
 
 
-def stored_rules(file: RunPath) -> StoredRules | None:
-    """Returns the rules in the valid definition of a run or a study, or None if it has the current format."""
+def outdated_experiment(file: RunPath) -> dict[str, Any] | None:
+    """Returns the experiment in the valid definition of a run or a study as it was stored, or None if it is current."""
     content = read_yaml(file.read_text("utf-8"), stored=True)
     experiment = content.get("experiment", content)
     if isinstance(experiment, dict) and is_outdated(experiment):
-        return StoredRules(experiment, file.parent)
+        return experiment
     return None
 
 
-def refusal(where: RunPath, reason: str) -> str:
-    """Returns the error message for a run or a study that the current code cannot continue."""
+def refusal(where: RunPath) -> str:
+    """Returns the error message for every operation that an outdated run or study does not allow."""
     return (
-        f"this version can open {where}, but cannot continue it or use its data, because {reason}; nothing was "
-        f"changed. Use nashgossip 0.10.0 (commit {LAST_WITH_RULES}) for it, or play anew in another directory"
+        f"{where} is from a release before 0.11, so this version opens it, but cannot continue it or read its data "
+        f"again; nothing was changed. Use {LAST_OUTDATED_RELEASE} for that, or play anew in another directory"
     )

@@ -49,7 +49,7 @@ from ..storage.directory import write_consent, write_format, write_note
 from ..storage.growing_table import RecordsError, Tables, read_table
 from ..storage.model_files import HeldState, store_model
 from ..storage.paths import RunPath
-from .continuing import require_same_run, require_same_texts, require_whole_state
+from .continuing import require_same_run, require_whole_state
 from .creation import record_input_files
 from .directory import MODELS, PERSONAL_MODELS
 from .driver_scores import keep_held_out_accuracies
@@ -174,7 +174,6 @@ class Session:
             RunDirectoryError: the players have other rows than before.
         """
         require_same_run(self.run, self.ready)
-        require_same_texts(self.run, self.ready.preprocessors)
         if changed is not None and self.run.ended:
             require_whole_state(self.run)
         folder = self.run.folder

@@ -1,4 +1,4 @@
-"""Converts what earlier releases have stored, and decides whether such a run or study can continue.
+"""Converts what earlier releases have stored.
 
 This is the only module that knows their formats. Its functions convert what was read and write nothing, so read-only
 folders and URLs open too. They recognise a format by its content, because resuming overwrites the number in
@@ -7,7 +7,6 @@ folders and URLs open too. They recognise a format by its content, because resum
 
 import re
 from collections.abc import Container, Iterable, Mapping
-from dataclasses import dataclass
 from hashlib import sha256
 from pathlib import Path
 from typing import Any
@@ -21,8 +20,8 @@ from ...topology._support.values.mappings import without
 from ..plain_values import flat
 from .paths import RunPath
 
-LAST_WITH_RULES = "06947ab5"
-"""The commit of nashgossip 0.10.0. It can continue the runs and studies of all formats up to 10."""
+LAST_OUTDATED_RELEASE = "nashgossip 0.10.0 (commit 06947ab5)"
+"""The release that can continue the runs and studies of the formats 1 to 10, which this version only opens."""
 
 # --- experiments and studies ------------------------------------------------------------------------------------------
 
@@ -371,21 +370,10 @@ def current_state(value: Any) -> Any:
     elif state.keys() == {"is_unscaled", "shift", "scale"}:  # In format 9, a module had one range for all channels.
         state |= {"ranges": [[state["is_unscaled"]]], "span": [0.0, 0.0]}
     elif state.keys() >= {"changes", "trainable", "losses"} and "adam" not in state:
-        state |= _with_flat_adam(state["changes"])
+        # Before format 11, the changes of a plain module held its optimiser, which only training needs.
+        state["changes"] = [change for change in state["changes"] if change["path"] != ["_optimizer"]]
+        state["adam"] = {"used": [], "values": np.empty(0)}
     return state
-
-
-def _with_flat_adam(changes: list[Any]) -> dict[str, Any]:
-    """Takes the state of a plain module's Adam out of its `changes`, which held it before format 11."""
-    states = {}
-    for change in changes:
-        if change["path"] == ["_optimizer"]:
-            states = dict(change["value"]["state"].get("items", ()))
-    values = [state[key]["items"][0] for state in states.values() for key in ("exp_avg", "exp_avg_sq", "step")]
-    return {
-        "changes": [change for change in changes if change["path"] != ["_optimizer"]],
-        "adam": {"used": list(states), "values": np.concatenate(values or [[]], axis=None)},
-    }
 
 
 def _gaussian_mean(state: Mapping[str, Any]) -> NDArray[np.float64]:
@@ -403,113 +391,42 @@ def _gaussian_mean(state: Mapping[str, Any]) -> NDArray[np.float64]:
     return np.concatenate([shares, (shares[:, None] * means).ravel(), second.ravel()])
 
 
-# --- continuing -------------------------------------------------------------------------------------------------------
-
-_DATA_RULES, _GRAPH_RULES = 45, 11
-"""The numbers of reading rules in format 10. The current code applies all of them."""
-
-_BUILT_IN = ("synthetic", "digits", "mnist", "fashion-mnist")
-"""The sources that no reading rule has changed for an exponential family."""
+# --- reading the data of an outdated run again ------------------------------------------------------------------------
 
 
-@dataclass(frozen=True)
-class StoredRules:
-    """The rules under which an outdated run or study was played.
+def has_reproducible_game(experiment: Mapping[str, Any]) -> bool:
+    """Returns whether all releases build the same rows and the same network from the current form of an experiment.
 
-    Arguments:
-        stored: its experiment, as it was read.
-        folder: its directory.
+    That holds for an exponential family without a privacy budget, on plain built-in data and a generated graph.
     """
-
-    stored: Mapping[str, Any]
-    folder: RunPath
-
-    @property
-    def has_all_variables(self) -> bool:
-        """Whether black-box players modelled all variables of their data set, even those that their rows lack."""
-        model = self.stored["model"]
-        return model["family"] is None and bool(model.get("all_variables", model.get("rules_version", 1) == 1))
-
-    def other_rows(self, experiment: Mapping[str, Any], *, derives: bool = False) -> str | None:
-        """Returns why the current code may give the players other rows or noise, or None if it gives the same.
-
-        Arguments:
-            experiment: the current form of the run's experiment, or of that of a trial, with all keys.
-            derives: whether its settings are still to be derived, as those of a trial are.
-        """
-        data = experiment["data"]
-        has_family = experiment["model"]["family"] is not None
-        has_budget = _has_budget(experiment["privacy"])
-        # Version 3 changed only the noise of neural networks.
-        if has_budget and self.stored["privacy"].get("noise_version", 1) < (2 if has_family else 3):
-            return "its privacy noise was drawn in another way"
-        generators = [experiment["model"], *experiment["model"]["players"].values()]
-        is_protecting = not has_family and any(one.get("kind") in _PROTECTING for one in generators)
-        if derives and is_protecting and float(experiment["privacy"]["epsilon"]) == np.inf:
-            return "its generators did not protect their private rows"
-        if derives and experiment["play"]["time_limit"] is not None:
-            return "its trials could run beyond their time limit"
-        gives_size = "samples" in self.stored["play"] or experiment["play"]["samples"] != 100
-        if derives and not has_family and gives_size and not self.stored["gossip"].keys() >= {"balanced", "encoding"}:
-            return "its trials derived no format for messages of a given size"
-        has_all_graph_rules = len(self.stored["topology"].get("reading_rules", ())) == _GRAPH_RULES
-        if not has_all_graph_rules and _reads_network(experiment):
-            return "its graph or its network was read under other rules"
-        if has_family and data["source"] in _BUILT_IN and not (data["players"] or data["missing"] or data["test"]):
-            return None
-        rules = {*self.stored["data"].get("reading_rules", ()), *_idle_rules(experiment, derives=derives)}
-        first_rules = "rules_version" in self.stored["data"]["options"]
-        if len(rules) < _DATA_RULES or first_rules or not self.stored["data"].get("holdout_gaps"):
-            return "its rows were read or held out under other rules"
-        if self.has_all_variables and (data["players"] or data["observed"] or data["missing"]):
-            return "its players model variables that they have never seen"
-        return None
-
-    def other_sites(self) -> str | None:
-        """Returns why the current code may give the nodes other sites or models, or None if it gives the same."""
-        data = self.stored["data"]
-        rules = data.get("reading_rules", ())
-        if _has_own_graph(self.stored) and (data.get("player") or data["players"]):
-            if "site_names" not in rules and self.stored["model"]["players"]:
-                return "its settings name nodes where the current ones name sites"
-            if "ordered_sites" not in rules and data.get("player"):
-                return "its sites were assigned to the nodes in another order"
-        return None
-
-    def other_checkpoints(self) -> str | None:
-        """Returns why the current engines cannot load the checkpoints of a run, or None if they can."""
-        before_5 = version_of(self.folder) == "0.1.0" or self.stored["data"].keys().isdisjoint(_RULE_KEYS)
-        before_8 = "fitted_test_rows" not in self.stored["data"].get("reading_rules", ())
-        has_black_boxes = self.stored["model"]["family"] is None
-        exchanges_rows = self.stored["play"].get("exchange", "data") == "data"
-        has_one_graph = self.stored["changes"]["kind"] == "none"
-        if before_5 or (before_8 and (has_black_boxes or not exchanges_rows or not has_one_graph)):
-            return "its checkpoints have another layout"
-        model = self.stored["model"]
-        has_language_model = re.search("^causal-lm$|[/@]", model["kind"]) and not model["personal"]["kind"]
-        if has_language_model and not exchanges_rows:
-            return "its messages may hold tied weights twice"
-        return None
-
-
-def _idle_rules(experiment: Mapping[str, Any], *, derives: bool) -> set[str]:
-    """Returns the rules of the formats 8 to 10 that change neither an experiment's rows nor its settings."""
+    if experiment["model"]["family"] is None or _has_budget(experiment["privacy"]) or _reads_network(experiment):
+        return False
     data = experiment["data"]
-    idle = {"module_training", "standardised_counts"}
-    if not derives:
-        idle |= {"derived_curves", "derived_per_player", "derived_from_descriptions"}
-    weighting = [experiment["alpha"]["rule"], experiment["verifier"]["kind"], experiment["verifier"]["players"]]
-    weighting += [experiment["defence"][key] for key in ("kind", "screen", "trust", "clip", "players")]
-    if not derives or all(setting in (None, {}) for setting in weighting):
-        idle.add("derived_without_rules")
-    if not _has_own_graph(experiment) or not (data["player"] or data["players"]):
-        idle |= {"ordered_sites", "site_names"}
-    if not (data["players"] or data["test"] or data["classes"] or data["encoders"]):
-        idle |= {"matched_units", "standardised_with_classes", "fitted_test_rows", "converted_time_zones"}
-        is_untyped = str(data["file"]).lower().endswith((".csv", ".tsv", ".npz"))
-        if is_untyped or data["source"] in (*_BUILT_IN, "breast-cancer", "random-tables"):
-            idle.add("category_types")
-    return idle
+    is_built_in = data["source"] in ("synthetic", "digits", "mnist", "fashion-mnist")
+    return is_built_in and not (data["players"] or data["missing"] or data["test"])
+
+
+def checkpoint_settings(stored: Mapping[str, Any]) -> list[str]:
+    """Returns the settings with which a stored experiment gives its models the variables of their checkpoints.
+
+    Before format 5, black-box players modelled all variables of their data set, even those that their rows lacked.
+    """
+    model = stored["model"]
+    has_all_variables = model.get("all_variables", model.get("rules_version", 1) == 1)
+    if model["family"] is None and has_all_variables:
+        return ["data.observed={}", "data.missing={}"]
+    return []
+
+
+def may_have_other_sites(stored: Mapping[str, Any]) -> bool:
+    """Returns whether a stored experiment may now give the nodes of its graph other sites or models."""
+    data = stored["data"]
+    if not _has_own_graph(stored) or not (data.get("player") or data["players"]):
+        return False
+    rules = data.get("reading_rules", ())
+    if "site_names" not in rules and stored["model"]["players"]:
+        return True
+    return "ordered_sites" not in rules and bool(data.get("player"))
 
 
 def _has_own_graph(experiment: Mapping[str, Any]) -> bool:

@@ -13,7 +13,7 @@ from ...topology._support.json_text import load_json
 from ...topology._support.permissions import make_private
 from ...topology._support.values.mappings import without
 from ..experiments.experiment import DESCRIPTIVE_KEYS
-from ..runs.outdated import stored_rules
+from ..runs.outdated import outdated_experiment
 from ..runs.provenance import about
 from ..runs.writer import parquet_bytes
 from ..storage.atomic import write_whole
@@ -55,7 +55,6 @@ RESULT_FILES = (
     "trials",
     _TUNING,
     TUNING_FOLDER,
-    "metric_code.json",  # Releases up to 0.10.0 wrote it.
     _WARNINGS,
     "table.parquet",
     "points.parquet",
@@ -93,7 +92,7 @@ def read_study(path: Stored) -> Study:
         raise StudyError(f"{where} is not a study directory: it holds no study.yaml")
     file = load_study(where / "study.yaml")
     results, notes = read_trials(where, file)
-    if mislabelled := count_mislabelled(where, file, results):
+    if mislabelled := _count_mislabelled(where, file, results):
         notes += (
             f"{mislabelled} trials were played by an earlier version, in which a varied mapping replaced a varied key "
             "inside it, so the table shows values that were not played; play the study again with another --out",
@@ -102,13 +101,13 @@ def read_study(path: Stored) -> Study:
     return _study_of(where, file, results, notes)
 
 
-def count_mislabelled(where: RunPath, study: StudyFile, results: Iterable[Result]) -> int:
+def _count_mislabelled(where: RunPath, study: StudyFile, results: Iterable[Result]) -> int:
     """Returns the number of trials whose rows show a value of a varied key that was not played."""
     try:
         order = applying_order(study, all_variants(study))
     except ValueError:  # A study that cannot be played again can still be read.
         return 0
-    if order == list(study.vary) or stored_rules(played_definition(where)) is None:
+    if order == list(study.vary) or not holds_outdated_study(where):
         return 0
     return sum(map(may_be_mislabelled, results))
 
@@ -223,6 +222,11 @@ def write_definition(where: RunPath, study: StudyFile) -> None:
 def played_definition(where: RunPath) -> RunPath:
     """Returns the file that defines the trials in a directory."""
     return where / (_PLAYED if (where / _PLAYED).is_file() else "study.yaml")
+
+
+def holds_outdated_study(where: RunPath) -> bool:
+    """Returns whether a directory holds a study of a release before 0.11."""
+    return holds_study(where) and outdated_experiment(played_definition(where)) is not None
 
 
 def write_about(where: RunPath, study: StudyFile) -> None:

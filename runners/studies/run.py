@@ -9,7 +9,8 @@ from ...topology._support.plugins import Reference
 from ..experiments.derived.notice import showing_notes, tell_caller
 from ..experiments.files.overwriting import check_directory
 from ..experiments.files.python_values import Settings
-from ..storage.paths import RunPath
+from ..runs.outdated import refusal
+from ..storage.paths import RunPath, run_path
 from ..storage.stored import Stored
 from .checks.problems import reporting_all_problems
 from .checks.study_checks import check_before_play, setting_warnings
@@ -18,7 +19,7 @@ from .columns.metrics import StudyMetric
 from .columns.notes import derived_notes
 from .definition.request import StudyRequest, read_request
 from .definition.study_file import StudyError, StudyFile
-from .directory import lock_study, read_study, write_warnings
+from .directory import holds_outdated_study, lock_study, read_study, write_warnings
 from .log import warn
 from .planning.study_plan import plan_study
 from .playing.scheduling import joins_cluster
@@ -26,7 +27,6 @@ from .playing.session import Session, ignored_in_trials
 from .ranking.fairness import fairness_notes
 from .results import Study, failure_note, successful_trials
 from .reuse.reconciling import reconcile
-from .reuse.revisions import OtherRulesError
 
 type _Metric = StudyMetric | Reference
 
@@ -119,13 +119,10 @@ def play_request(
     progress: bool = True,
 ) -> Study:
     """Plays a study that has been read; see `study`."""
+    if request.out is not None and holds_outdated_study(where := run_path(request.out)):
+        return _finished_study(where, request.file)
     with reporting_all_problems(request.source, request.file):
-        try:
-            plan = plan_study(request)
-        except OtherRulesError:
-            if (found := _finished_study(request)) is None:
-                raise
-            return found
+        plan = plan_study(request)
         require_study_columns(plan.main.file, plan.player_metrics, plan.stored_rows)
         of_defaults = []
         if not plan.is_finished:
@@ -165,10 +162,10 @@ def play_request(
     return replace(found, notes=(*found.notes, *outdated))
 
 
-def _finished_study(request: StudyRequest) -> Study | None:
-    """Returns the stored study if the request asks for nothing that its directory lacks."""
-    if request.out is None:
-        return None
-    found = read_study(request.out)
+def _finished_study(where: RunPath, asked: StudyFile) -> Study:
+    """Returns an outdated study if it has all trials that are asked for, and otherwise refuses to continue it."""
+    found = read_study(where)
     is_complete = len(found.table) == found.file.planned and not found.failed
-    return found if is_complete and request.file == found.file else None
+    if not is_complete or asked != found.file:
+        raise StudyError(refusal(where))
+    return found

@@ -25,7 +25,7 @@ def conclude(
 
     Use this if the disk was full, or the process was killed, after the last move. It also shows a finished run again.
     """
-    from ...runs.continuing import require_same_rules
+    from ...runs.continuing import require_known_rows
     from ...runs.directory import RunDirectoryError
     from ...runs.run import Run
     from ...runs.writer import RunWriter
@@ -36,7 +36,7 @@ def conclude(
         with term.request():
             stored = Run.existing(directory)
             try:
-                require_same_rules(stored)
+                require_known_rows(stored)
             except RunDirectoryError:
                 if pooled or not stored.ended or (answer := stored._answer()) is None:
                     raise

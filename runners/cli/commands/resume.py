@@ -52,7 +52,7 @@ def resume(
     from ...experiments.files.loading import load_stored
     from ...experiments.present_gpus import on_present_gpus
     from ...running import prepare_run
-    from ...runs.continuing import require_same_rules
+    from ...runs.continuing import require_current_run, require_known_rows
     from ...runs.provenance import Request, requests_in
     from ...runs.run import Run
     from ...runs.writer import RunWriter
@@ -63,9 +63,10 @@ def resume(
             stored = Run.existing(directory)
             for setting in settings or []:
                 _require_changeable(setting, stored.experiment)
-            needs_moves = not _has_ended(stored, moves)
-            if needs_moves or stored._unfulfilled:  # This precedes the lock, which adds a file.
-                require_same_rules(stored, resumes=needs_moves)
+            if not _has_ended(stored, moves):  # These checks precede the lock, which adds a file.
+                require_current_run(stored)
+            elif stored._unfulfilled:
+                require_known_rows(stored)
             stack.enter_context(RunWriter(stored).lock())
             has_ended = _has_ended(stored, moves)
             if has_ended and not stored._unfulfilled:

@@ -29,10 +29,11 @@ from ...experiments.sections.data.players import model_entries
 from ...experiments.sections.model.devices import on_present_devices
 from ...experiments.sections.player_names import node_named
 from ...storage.checkpoints import CheckpointStore, stores_in
+from ...storage.formats import checkpoint_settings, may_have_other_sites
 from ...storage.model_files import index_entry, state_of, write_index
 from ...storage.paths import RunPath
 from ..directory import MODELS, RunDirectoryError
-from ..outdated import refusal, stored_rules
+from ..outdated import outdated_experiment, refusal
 from .conditions import rows_given
 from .preprocessors import read_columns, read_preprocessors, require_same_columns
 from .synthetic import GenerationError
@@ -272,11 +273,10 @@ def _from_checkpoints(run: StoredRun) -> tuple[list[StoredPlayer], tuple[Column,
     if not states:
         remedy = f"run {run.path / 'experiment.yaml'}" if run.ended else f"resume {run.path}"
         raise GenerationError(f"{run.path} keeps no models; to create them, run: nashgossip {remedy}")
-    rules = stored_rules(run.folder / "experiment.yaml")
-    if rules is not None and (reason := rules.other_sites()):
-        raise GenerationError(refusal(run.path, reason))
-    # The rows only determine the variables of the models here, so none may be hidden if the models had all.
-    settings = ["data.observed={}", "data.missing={}"] if rules is not None and rules.has_all_variables else []
+    outdated = outdated_experiment(run.folder / "experiment.yaml")
+    if outdated is not None and may_have_other_sites(outdated):
+        raise GenerationError(refusal(run.path))
+    settings = [] if outdated is None else checkpoint_settings(outdated)  # The rows only determine the variables here.
     try:
         game = game_and_data(on_present_devices(load_stored(run.folder, settings, needs=GAME_INPUTS))[0])[0]
     except (OSError, ValueError) as error:
@@ -287,9 +287,9 @@ def _from_checkpoints(run: StoredRun) -> tuple[list[StoredPlayer], tuple[Column,
     try:
         require_same_columns(run.path, read_columns(run.folder, ()), table_columns(game))
     except RunDirectoryError:
-        if rules is None:
+        if outdated is None:
             raise
-        raise GenerationError(refusal(run.path, "its table was read under other rules")) from None
+        raise GenerationError(refusal(run.path)) from None
     return players_of(game, map(states.get, range(len(game.players)))), table_columns(game)
 
 

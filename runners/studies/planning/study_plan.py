@@ -7,14 +7,13 @@ from typing import Any
 from ...experiments.experiment import Experiment, inputs_of
 from ...experiments.files.input_record import verified_search
 from ...experiments.files.inputs import SEARCH, Input, Search, normalised
-from ...experiments.files.loading import experiment_of
 from ...storage.paths import run_path
 from ...storage.stored import holds_study
 from ..definition.inputs import study_search
 from ..definition.request import StudyRequest
 from ..definition.study_file import StudyError, StudyFile
 from ..directory import finished_trials
-from ..reuse.revisions import require_same_rules, revised_keys, with_earlier_seeds
+from ..reuse.revisions import revised_keys, with_earlier_seeds
 from ..reuse.sources import Sources
 from ..rows import Rows
 from .plans import Plans
@@ -73,7 +72,6 @@ def plan_study(request: StudyRequest) -> StudyPlan:
         return _planned(request, file, search, [], changed_input)
 
     file = with_earlier_seeds(file, where)
-    require_same_rules(where, [experiment_of(file.base())])  # The trials of an outdated study may have no plan.
     if revised_keys(where, file):
         if not request.resumed:  # The files of the new definition count, even if the recorded ones still exist.
             search = replace(search, pinned=study_search(request.source, request.file, None)[0].pinned)
@@ -83,7 +81,6 @@ def plan_study(request: StudyRequest) -> StudyPlan:
             raise StudyError(missing)
     else:
         plan = _planned(request, file, search, [one["row"] for one in finished_trials(where, file)], changed_input)
-    require_same_rules(where, plan.main.experiments)
     return plan
 
 

@@ -15,13 +15,13 @@ from ..columns.column_checks import measure_columns
 from ..columns.measures.section import declared_columns
 from ..columns.trial_results import Result
 from ..definition.loading import load_study
-from ..directory import REVIEW, TUNING_FOLDER, finished_trials, read_tuning
+from ..directory import REVIEW, TUNING_FOLDER, finished_trials, holds_outdated_study, read_tuning
 from ..log import warn
 from ..planning.plans import Plans
 from ..planning.study_plan import StudyPlan
 from ..planning.trials import Trial
 from ..planning.within_budgets import keeps_settings
-from .revisions import earlier_revisions, require_same_rules
+from .revisions import earlier_revisions
 
 
 class StoredTrial(NamedTuple):
@@ -75,12 +75,13 @@ class EarlierTrials:
         found: dict[str, list[StoredTrial]] = {}
         sources = self._plan.sources
         for directory in earlier_revisions(self._where):
+            if holds_outdated_study(directory):
+                continue
             try:
                 file = load_study(directory)
                 base = file.base() | only(self._plan.main.base, [SEARCH])
                 main = Plans.of(file, base, sources, read_tuning(directory))
                 candidates = Plans.of_candidates(file, base, sources)
-                require_same_rules(directory, main.experiments + candidates.experiments)
                 for stored in filter(_has_own_row, stored_trials(directory, main, candidates)):
                     found.setdefault(stored.plans.hash_of(stored.trial), []).append(stored)
             except ValueError as error:

@@ -1,25 +1,21 @@
 """Decides whether a directory holds another revision of a study, and moves that revision to `earlier/NUMBER`."""
 
 import itertools
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 
 from ....topology._support.values.mappings import by_key
-from ...experiments.experiment import Experiment
 from ...experiments.files.input_record import forget_checksums
-from ...runs.outdated import refusal, stored_rules
 from ...storage.paths import RunPath, listing
 from ..definition.loading import dump_study, load_study, parse_study
-from ..definition.study_file import MOST_TRIALS, StudyError, StudyFile
+from ..definition.study_file import MOST_TRIALS, StudyFile
 from ..directory import (
     DEFINING_FILES,
     RESULT_FILES,
     TUNING_FOLDER,
-    count_mislabelled,
     differing_keys,
     finished_trials,
     played_definition,
     read_study,
-    read_trials,
     refuse_other,
     write_about,
     write_file,
@@ -33,22 +29,6 @@ _OTHER_SEEDS = (
     "settings that have moved keep their seeds, so a new directory would give other seeds; study.yaml records these "
     "as seed_streams, and with paired: true no seed depends on the position"
 )
-
-
-class OtherRulesError(StudyError):
-    """This version cannot continue a stored study. Unlike with other errors, its definition is valid."""
-
-
-def require_same_rules(where: RunPath, experiments: Iterable[Experiment]) -> None:
-    """Raises `OtherRulesError` if the study in a directory would have played one of the experiments differently."""
-    if (rules := stored_rules(played_definition(where))) is None:
-        return
-    for experiment in experiments:
-        if reason := rules.other_rows(experiment.model_dump(), derives=True):
-            raise OtherRulesError(refusal(where, reason))
-    stored = load_study(played_definition(where))
-    if count_mislabelled(where, stored, read_trials(where, stored)[0]):
-        raise OtherRulesError(refusal(where, "some trials show values that were not played"))
 
 
 def with_earlier_seeds(study: StudyFile, where: RunPath) -> StudyFile:

@@ -45,7 +45,7 @@ def converted(
     if raw.medium == "text" and normalises:
         texts = [normalised(text).strip() for text in raw.items]
         if texts != list(raw.items):
-            remark = Note("; letters, spaces or line ends were normalised", kind="normalised")
+            remark = "; letters, spaces or line ends were normalised"
         raw = replace(raw, items=texts)
     if encoder is None and raw.medium == "audio":
         encoder = load_encoder("log-mel")

@@ -17,7 +17,6 @@ from nashgossip.games.metadata.texts import text_variable
 from nashgossip.runners import load_experiment, read_run
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.experiments.sections.model.kinds import find_kind
-from nashgossip.runners.storage.formats import StoredRules
 from nashgossip.topology import UnknownNameError
 
 from .....conftest import missing_data
@@ -141,16 +140,3 @@ def test_pythia_beside_ngrams_on_ray_equals_virtual(tmp_path):
     assert script["are_equal"](virtual, ray)
     assert len(ray.frame("scores").query("metric == 'perplexity'")) == 3 * 2
     assert "perplexity" in (tmp_path / "ray" / "report.html").read_text("utf-8")
-
-
-@pytest.mark.parametrize("kind", ["causal-lm", "owner/name", "GPT2LMHeadModel@0123456789ab", "hvae"])
-@pytest.mark.parametrize("exchange", ["data", "d-psgd"])
-def test_older_runs_that_average_language_models_are_not_resumed(kind, exchange, tmp_path):
-    stored = {
-        "data": {"reading_rules": ["fitted_test_rows"]},
-        "model": {"kind": kind, "family": None, "personal": {"kind": None}},
-        "play": {"exchange": exchange},
-        "changes": {"kind": "none"},
-    }
-    is_refused = StoredRules(stored, tmp_path).other_checkpoints() is not None
-    assert is_refused == (kind != "hvae" and exchange != "data")

@@ -1,18 +1,11 @@
-"""The optimiser of plain modules takes the steps of torch's Adam, and loads the states that earlier formats hold."""
+"""The optimiser of plain modules takes the steps of torch's Adam."""
 
-import numpy as np
 import pytest
 import torch
 from torch import nn
 
-from nashgossip.agents import Source
-from nashgossip.agents.models.neural import ModuleModel
-from nashgossip.agents.models.neural.adapting.attributes import encoded
 from nashgossip.agents.models.neural.trainer.adam import Adam
-from nashgossip.games import Space, Variable
-from nashgossip.runners.storage.formats import current_state
 
-from .....plain_modules import Autoencoder
 from .....stored_states import through_store
 
 
@@ -45,24 +38,6 @@ def test_steps_equal_those_of_torch_across_checkpoints(dtype, tmp_path):
         reference.step()
     assert saved["used"] == [0, 2]
     assert all(torch.equal(one, other) for one, other in zip(ours, theirs, strict=True))
-
-
-def test_a_state_of_format_10_continues_with_its_moments(tmp_path):
-    space = Space((Variable("x", "real", (8, 8)),))
-    sources = [Source(space.batch({"x": np.random.default_rng(0).random((40, 8, 8))}), 1.0)]
-    model, restored = (ModuleModel(space, Autoencoder, steps=3) for _ in range(2))
-    model.learn(sources, np.random.default_rng(0))
-    former = torch.optim.Adam(model.network.parameters())
-    former.state.update(model._placed.instance.trainer.adam.state)
-    state = model.state()
-    del state["adam"]
-    state["changes"].append(
-        {"path": ["_optimizer"], "value": encoded(former.state_dict()), "in_place": True, "place": 0}
-    )
-    restored.load(current_state(through_store(state, tmp_path)))
-    for one in (model, restored):
-        one.learn(sources, np.random.default_rng(1))
-    np.testing.assert_equal(restored.state(), model.state())
 
 
 @pytest.mark.parametrize("layout", [torch.contiguous_format, torch.channels_last])

@@ -4,9 +4,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from ...games import Dataset
-from ...topology._support.json_text import load_json
-from ...topology._support.notes import Note, has_kind
 from ..experiments.data_view import DataView, view_data, view_file
 from ..experiments.drafting.draft import draft_experiment
 from ..experiments.experiment import ExperimentError
@@ -51,21 +48,5 @@ def _view_refused(path: Path, settings: Sequence[str], refusal: ValueError) -> D
 
 
 def _view_run(directory: RunPath, settings: Sequence[str]) -> DataView:
-    """Describes the data of a run, with the reasons that it has stored for leaving columns out."""
     require_known_rows(Run.existing(directory))
-    view = view_data(load_stored(directory, settings, needs=("data.", "topology.")))
-    file = directory / "columns.json"
-    if not file.is_file():
-        return view
-    omitted = [column for column in load_json(file, list) if column["variable"] is None]
-    reasons = {column["name"]: column["note"] for column in omitted if column.get("note")}
-    return replace(view, datasets=tuple(_with_reasons(dataset, reasons) for dataset in view.datasets))
-
-
-def _with_reasons(dataset: Dataset, reasons: Mapping[str, str]) -> Dataset:
-    columns = list(dataset.columns)
-    for k, column in enumerate(columns):
-        if has_kind(column.note, "not selected") and (name := column.name) in reasons:
-            # The file stores a note as the text `name: description`.
-            columns[k] = replace(column, note=Note(reasons[name].removeprefix(f"{name}: "), about=name))
-    return replace(dataset, columns=tuple(columns))
+    return view_data(load_stored(directory, settings, needs=("data.", "topology.")))

@@ -11,6 +11,11 @@ HERE = Path(__file__).resolve().parent
 ARCHIVES = {file.name.removesuffix(".tar.xz"): file for file in sorted(HERE.glob("archives/*.tar.xz"))}
 RELEASES = list(ARCHIVES)
 
+OUTDATED = ["0e8a37a", "e177acb", "8866df5", "39448aa", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"]
+"""The releases whose runs and studies open, but do not continue."""
+
+RESUMABLE = [release for release in RELEASES if release not in OUTDATED]
+
 PUBLISHED = HERE.parents[2] / "shared" / "releases"
 """Further runs and programs of each release, beside the checkout. Their tests are skipped if the folder is missing."""
 

@@ -10,10 +10,10 @@ from nashgossip.runners import read_run
 
 from ..runners.cli.pictures import no_layout as no_layout
 from ..runners.cli.pictures import no_pictures as no_pictures
-from .recorded import RECORDED
+from .recorded import RECORDED, RESUMABLE
 from .test_stored import invoke
 
-ARCHIVES = {release: RECORDED / release / "own.tar.xz" for release in ("0.10.0", "0.11.0")}
+ARCHIVES = {release: RECORDED / release / "own.tar.xz" for release in RESUMABLE}
 
 
 @pytest.fixture(params=ARCHIVES)
@@ -57,7 +57,6 @@ def test_a_function_keeps_its_state(stored):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("stored", ["0.11.0"], indirect=True)
 def test_a_transformer_keeps_the_letters_that_it_has_learned(stored):
     resumed(stored / "transformer")
     written = "".join(generate(stored / "transformer", "sea", rows=20).table()["text"])
@@ -65,7 +64,6 @@ def test_a_transformer_keeps_the_letters_that_it_has_learned(stored):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("stored", ["0.11.0"], indirect=True)
 @pytest.mark.parametrize(("name", "edges", "forks"), [("designed", 4, []), ("fork", 12, [1])])
 def test_a_designed_graph_and_a_branch_play_on_their_graphs(stored, name, edges, forks):
     assert resumed(stored / name)["messages"].diff()[3] == edges

@@ -3,31 +3,26 @@
 It need not agree with a fresh run. `tests/runners/runs/test_resume.py` tests exact resumption within one version.
 """
 
-import json
 from functools import cache
 
 import numpy as np
 import pyarrow.parquet as pq
 import pytest
 import yaml
-from typer.testing import CliRunner
 
 from nashgossip.agents import ExponentialFamilyModel, Player
 from nashgossip.agents.streams import PlayerStreams
 from nashgossip.runners import read_run
-from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.files.loading import load_experiment, load_stored
 from nashgossip.runners.runs.axes import records_with_axes
-from nashgossip.runners.storage.directory import FORMAT, format_of, write_format
+from nashgossip.runners.storage.directory import FORMAT, format_of, write_note
 
 from ..runners.cli.pictures import no_layout as no_layout
 from ..runners.cli.pictures import no_pictures as no_pictures
-from .outputs import ARCHIVES, unpacked
 from .promises import REPLAYS, history_of, margin, newest_checkpoint, replays, require_history, require_same_start
-from .recorded import PUBLISHED, unpack_runs
+from .recorded import unpack_runs
 from .test_stored import copy, digest, invoke
 from .test_stored import resumable as resumable
-from .test_stored import stored as stored
 
 MOVES = 20
 """The length of a resumed run. No stored run has more than 12 moves."""
@@ -39,7 +34,7 @@ LATE = 6
 @pytest.fixture(scope="module")
 def sample(tmp_path_factory):
     """The runs of one release. All releases have stored the same games."""
-    return unpack_runs("0.9.0", tmp_path_factory.mktemp("sample"))
+    return unpack_runs("0.11.0", tmp_path_factory.mktemp("sample"))
 
 
 @cache
@@ -105,32 +100,18 @@ def require_equally_good(run, outcomes):
     if outcomes[0].mmd is None:
         losses = [late_distance([record.error_rms for record in one.trace]) for one in outcomes]
         found = late_distance(records["error_rms"])
-    else:  # Up to 0.7.0, no distance was recorded for black-box models.
+    else:
         losses = [final_loss(one) for one in outcomes]
         found = final_loss(run)
     assert found <= np.mean(losses) + margin(losses, REPLAYS), "the result is worse"
 
 
-def require_refusal(run, *words):
-    """Asserts that a command refuses a folder, names the commit that can finish it, and changes nothing."""
-    (run / ".lock").unlink(missing_ok=True)
-    before = digest(run)
-    code, said = invoke(*words)
-    assert (code, "commit 06947ab5" in said) == (2, True), said
-    assert digest(run) == before
-    assert not (run / ".lock").exists()
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["killed-rounds", "killed-virtual", "killed-tables", "killed-hospitals"])
-def test_a_killed_run_resumes_or_is_refused(name, stored, sample, tmp_path):
-    run = copy(stored / name, tmp_path)
-    has_black_boxes = name in ("killed-tables", "killed-hospitals")
-    if stored.name.startswith(("0.8", "0.9", "0.1") if has_black_boxes else "0."):
-        _, restored = resume(run)
-        require_promises(stored / name, run, restored, sample)
-    else:
-        require_refusal(run, "resume", run, "--moves", MOVES)
+def test_a_killed_run_resumes(name, resumable, sample, tmp_path):
+    run = copy(resumable / name, tmp_path)
+    _, restored = resume(run)
+    require_promises(resumable / name, run, restored, sample)
 
 
 @pytest.mark.slow
@@ -141,42 +122,6 @@ def test_a_finished_run_plays_on(name, resumable, sample, tmp_path):
     assert digest(run) == digest(resumable / name)
     _, restored = resume(run)
     require_promises(resumable / name, run, restored, sample)
-
-
-@pytest.mark.parametrize("command", [["resume", "--moves", MOVES], ["conclude", "--pooled"], ["data"]])
-def test_other_noise_is_refused_whatever_the_format_number(command, tmp_path):
-    run = unpack_runs("39448aa", tmp_path) / "private"
-    write_format(run)
-    require_refusal(run, command[0], run, *command[1:])
-
-
-@pytest.mark.slow
-@pytest.mark.skipif(not PUBLISHED.is_dir(), reason="the published releases are not beside the checkout")
-def test_a_study_under_other_rules_is_shown_if_it_is_finished_and_otherwise_refused():
-    with unpacked(ARCHIVES["40f38197/published"]) as folders:
-        study = folders["study"]
-        before = {name: content for name, content in digest(study).items() if not name.endswith((".png", ".svg"))}
-        assert invoke("study", study)[0] == 0
-        assert before.items() <= digest(study).items()
-        require_refusal(study, "study", study, "--set", "seeds=5")
-        max((study / "trials").iterdir()).unlink()
-        require_refusal(study, "study", study)
-
-
-def test_a_finished_run_that_cannot_continue_is_still_shown(tmp_path):
-    run = unpack_runs("39448aa", tmp_path) / "private"
-    before = digest(run)
-    shown = CliRunner().invoke(app, ["conclude", str(run), "--json"])
-    assert (shown.exit_code, json.loads(shown.stdout)) == (0, read_run(run).summary)
-    assert digest(run) == before
-
-
-def test_a_distance_that_a_release_did_not_record_has_no_first_value(sample, tmp_path):
-    run = copy(sample / "rounds", tmp_path)
-    resume(run)
-    pooled = read_run(run).summary["pooled"]
-    assert pooled["first"] is None
-    assert pooled["mean"] > 0
 
 
 @pytest.mark.slow
@@ -200,6 +145,7 @@ def edit_setting(run, section, key, value):
 
 def other_rows(run, patch):
     edit_setting(run, "data", "rows", 201)
+    write_note(run, "rows_hash", None)  # Otherwise the run is refused.
 
 
 def other_noise(run, patch):

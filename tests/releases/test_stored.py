@@ -22,7 +22,7 @@ from nashgossip.runners.storage.directory import FORMAT, format_of
 
 from ..runners.cli.pictures import no_layout as no_layout
 from ..runners.cli.pictures import no_pictures as no_pictures
-from .recorded import RELEASES, unpack_runs
+from .recorded import RELEASES, RESUMABLE, unpack_runs
 
 TABLES = {"run": ["run"], "players": ["players"], "measurements": ["measurements", "looks"]}
 FINISHED = ("rounds", "virtual", "ray", "fleet", "audited", "private")
@@ -34,10 +34,6 @@ MORE = 6
 def stored(request, tmp_path_factory):
     """What a release stored; tests that go on with it take a copy."""
     return unpack_runs(request.param, tmp_path_factory.mktemp(request.param))
-
-
-RESUMABLE = [release for release in RELEASES if "." in release]
-"""The releases with a version number. The checkpoints of the others have another layout."""
 
 
 @pytest.fixture(scope="module", params=RESUMABLE)
@@ -107,16 +103,17 @@ def test_every_record_is_read_and_nothing_is_written(stored, tmp_path):
 
 def test_a_study_has_frames_with_its_varied_keys(stored):
     found = read_study(stored / "study")
+    assert (len(found.table), found.notes) == (4, ())
     assert found.frame("answer")["trials"].tolist() == [2, 2]
     assert "alpha.self_weight" in found.frame("answer")
     assert found.frame("curves")["alpha.self_weight"].nunique() == 2
 
 
 @pytest.mark.slow
-def test_a_study_goes_on(stored, tmp_path):
-    whole = read_study(stored / "study")
+def test_a_study_goes_on(resumable, tmp_path):
+    whole = read_study(resumable / "study")
     assert (len(whole.table), whole.notes) == (4, ())
-    study = copy(stored / "study", tmp_path)
+    study = copy(resumable / "study", tmp_path)
     for number in (1, 3):
         (study / "trials" / f"{number:06d}.json").unlink()
     assert read_study(study).table["trial"].to_pylist() == [0, 2]
@@ -130,16 +127,16 @@ def test_a_study_goes_on(stored, tmp_path):
         error = before["predicted_noise_floor_rms"] * np.sqrt(2 / 4)
         assert now["equilibrium_error_rms"] == pytest.approx(before["equilibrium_error_rms"], abs=4 * error)
     assert format_of(study) == FORMAT
-    code, _ = invoke("report", stored / "study", "--out", tmp_path / "page.html")
+    code, _ = invoke("report", resumable / "study", "--out", tmp_path / "page.html")
     assert (code, "<svg" in (tmp_path / "page.html").read_text("utf-8")) == (0, True)
 
 
 @pytest.mark.exhaustive
-def test_a_study_with_another_seed_reuses_its_trials(stored, tmp_path):
-    study = copy(stored / "study", tmp_path)
+def test_a_study_with_another_seed_reuses_its_trials(resumable, tmp_path):
+    study = copy(resumable / "study", tmp_path)
     code, said = invoke("study", study, "--set", "seeds=3", "--set", "figures={}", "--jobs", 1)
     assert (code, "4 are finished already" in said) == (0, True), said
-    assert read_study(study / "earlier" / "1").table.equals(read_study(stored / "study").table)
+    assert read_study(study / "earlier" / "1").table.equals(read_study(resumable / "study").table)
 
 
 @pytest.mark.slow

@@ -13,7 +13,7 @@ an archive are checked too:
   differences are printed, because random numbers may change between versions.
 - `programs/NAME.py` of the last release must print `programs/NAME.txt` in a fresh copy of the archive.
 
-A killed run of an older release may be refused instead, if that leaves its files unchanged.
+A killed run from before 0.11 must be refused instead, with its files unchanged.
 Every resumed run must keep its private releases, and in one process also its records up to its newest checkpoint.
 The exit status is 1 if anything fails, unless it does so with the error that `last_release.STOPPED` announces.
 """
@@ -35,9 +35,9 @@ from typer.testing import CliRunner
 from nashgossip import read_run, read_study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.plain_values import flat
-from nashgossip.runners.runs.continuing import require_same_rules
+from nashgossip.runners.runs.continuing import require_current_run
 from nashgossip.runners.runs.directory import RunDirectoryError
-from nashgossip.runners.storage.formats import LAST_WITH_RULES
+from nashgossip.runners.storage.formats import LAST_OUTDATED_RELEASE
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
@@ -162,11 +162,11 @@ def is_refused(path):
     """Returns whether a run cannot continue. The command must then say so, and change nothing."""
     run = read_run(path)
     try:
-        require_same_rules(run, resumes=True)
+        require_current_run(run)
     except RunDirectoryError:
         before = contents(path)
         result = CliRunner().invoke(app, ["resume", str(path), "--moves", str(10**7)])
-        assert (result.exit_code, LAST_WITH_RULES in result.stderr) == (2, True), result.stderr
+        assert (result.exit_code, LAST_OUTDATED_RELEASE in " ".join(result.stderr.split())) == (2, True), result.stderr
         assert contents(path) == before, "the files changed"
         return True
     return False

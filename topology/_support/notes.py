@@ -11,7 +11,6 @@ Kind = Literal[
     "discarded",  # Data was lost in reading, although no setting asks for that. The note is also a finding.
     "guess",  # Texts were read as missing values, similar spellings were kept apart, or a century was chosen.
     "left out",  # A column is not modelled, for a reason that the note gives.
-    "not selected",  # The settings exclude a column.
     "not standardised",
     "pixel advice",  # An array of counts may hold pixels.
     "task",  # The note names the task, classification or regression.

@@ -24,7 +24,7 @@ from .number_reader import Conventions, NumberReader, conventions_of
 from .selection import Selection
 from .typed_tables import has_lists, typed_column
 
-_REQUESTED = Note("requested", kind="not selected")
+_REQUESTED = Note("requested")
 """The description of a column that the option `columns` or `drop` excludes."""
 
 

@@ -16,6 +16,7 @@ from nashgossip.runners import read_run
 from nashgossip.runners.experiments.files.loading import load_experiment, load_stored
 from nashgossip.runners.runs.axes import records_with_axes
 from nashgossip.runners.storage.directory import FORMAT, format_of, write_note
+from nashgossip.runners.storage.tree_files import read_tree, write_tree
 
 from ..runners.cli.pictures import no_layout as no_layout
 from ..runners.cli.pictures import no_pictures as no_pictures
@@ -149,7 +150,10 @@ def other_rows(run, patch):
 
 
 def other_noise(run, patch):
-    edit_setting(run, "privacy", "delta", 2e-5)
+    file = run / "releases.safetensors"
+    releases = read_tree(file)
+    releases["players"]["0"]["release"] += 1e-3
+    write_tree(file, releases)
 
 
 def other_setting(run, patch):

@@ -88,7 +88,7 @@ class PlayerOutcome:
             None unless the players' private rows have different variables.
         own_labels: whether any of its private rows has a label. It is None whenever `own_variables` is.
         constant_answer: the scores of always answering the commonest class or the mean, by kind of rows and metric.
-        generator_scored: whether it has the personal model `ensemble`, so that its log-probabilities and their gains
+        generator_scored: whether it has the personal model `ensemble`, so that its log-densities and their gains
             describe its generator, as do its scores before the personal model is trained.
         training_loss: pairs of a gradient step and the mean loss since the previous pair, if its generator is a plain
             torch module.

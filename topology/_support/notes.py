@@ -34,7 +34,6 @@ Kind = Literal[
     "commons",
     "failed",  # The personal model failed.
     "failed alone",  # The personal model failed when it was trained alone.
-    "generator instead",  # The generator is scored in place of the personal model.
     "no labels",  # No training row has the label.
     "no scores",  # The generator has neither a density nor classes.
     # Privacy

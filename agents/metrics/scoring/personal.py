@@ -92,7 +92,7 @@ def measure_personal(
         except Exception as error:
             note = Note("the personal model failed when trained alone: ", error_text(error), kind="failed alone")
             if reports(error, "no labels"):
-                note = "without labelled rows, the personal model cannot be trained alone"
+                note = Note("without labelled rows, the personal model cannot be trained alone", kind="failed alone")
     return PersonalResult(Gains(note=note), scores, state, model)
 
 

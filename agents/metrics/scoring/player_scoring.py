@@ -15,6 +15,7 @@ from ..gains import Gains
 from ..results import Baseline, BaselineResult, TestRows
 from .baseline import compare_with_baseline
 from .comparison import own_predictor, prediction_metrics, scored_label, scored_rows
+from .generator_scores import joined_gains, joined_scores
 from .remembered import remembering
 from .scores import score
 
@@ -63,13 +64,15 @@ class PlayerScoring:
                 )
             if self.personal and self.figures:
                 from ...personal.building import inputs_of
-                from .generator_scores import joined
                 from .personal import measure_personal
 
                 own = measure_personal(
                     player, self.baseline, test, self.label, last=self.last, states=self.states, pool=self.pool
                 )
-                scores, gains = joined(own, results.pop("scores", None), gains)
+                gains = joined_gains(own.gains, gains)
+                scores = results.pop("scores", None)
+                if self.last or own.scores is not None:  # Until a predictor is trained, curves show the generator.
+                    scores = joined_scores(own.scores, scores)
                 if scores is not None:
                     results["scores"] = scores
                 if own.state is not None:

@@ -30,7 +30,7 @@ def personal_sentence(players: Sequence[PlayerOutcome], *, generators: bool = Tr
         return ""
     scored = _scored(honest(players))
     if not scored and any(map(_has_only_generator_scores, players)):
-        return "The personal models failed, so all scores describe the generators."
+        return "The personal models failed, so no predictions were scored."
     if not scored and _scored(players):
         return "Only attackers have a scored personal model, so there is no mean score."
     if not scored:
@@ -86,4 +86,4 @@ def _scored(players: Sequence[PlayerOutcome]) -> list[PlayerOutcome]:
 
 
 def _has_only_generator_scores(player: PlayerOutcome) -> bool:
-    return player.generator_scored and _is_noted(player, "failed", "generator instead")
+    return player.generator_scored and _is_noted(player, "failed")

@@ -27,7 +27,7 @@ _GAINS = {
 
 _LIKELIHOODS = {
     *("gain_mean", "gain_worst", "gain_gained", "gain_lost"),
-    *("mean_gain", "mean_gain_test", "mean_gain_pooled", "mean_log_density", "mean_log_class"),
+    *("mean_gain", "mean_gain_test", "mean_gain_pooled", "mean_log_density"),
 }
 
 _DISTANCES = {"error_rms", "equilibrium_error_rms", "equilibrium_error_max", "predicted_noise_floor_rms"}

@@ -10,7 +10,7 @@ from sklearn.linear_model import LogisticRegression
 
 from nashgossip import Game, attach_alpha, play
 from nashgossip.agents import TreeModel
-from nashgossip.games import Personal, PlayerSpec, Space
+from nashgossip.games import Batch, Personal, PlayerSpec, Space
 from nashgossip.runners import Measurements, load_personal
 from nashgossip.runners.answers.columns import outcome_rows
 from nashgossip.runners.plain_values import finite, flat
@@ -45,15 +45,51 @@ def outputs(game: Game, measurements: Measurements) -> dict[str, Any]:
 @pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("measurements", "lacking"),
-    [(TESTED, ""), (Measurements(), ""), (replace(TESTED, baseline=False), ""), (TESTED, "size"), (TESTED, "town")],
+    [(TESTED, ""), (Measurements(), ""), (replace(TESTED, baseline=False), ""), (TESTED, "size")],
 )
 def test_no_output_is_lost_and_likelihoods_are_unchanged(measurements: Measurements, lacking: str) -> None:
     before, after = (outputs(game_with(personal, lacking), measurements) for personal in (None, "ensemble"))
     assert not before.keys() - after.keys()
-    of_generators = [name for name in before if "log_" in name or name in ("curve.0", "curve.1")]
+    of_generators = [
+        name for name in before if "log_density" in name or "log_likelihood" in name or name in ("curve.0", "curve.1")
+    ]
     assert of_generators
     assert {name: after[name] for name in of_generators} == {name: before[name] for name in of_generators}
-    assert ("generator is scored instead" in after.get("summary.gain.note", "")) == (lacking == "town")
+
+
+def test_a_player_without_labels_keeps_only_the_likelihoods_of_its_generator() -> None:
+    before, after = (play(game_with(one, "town"), moves=2, measurements=TESTED) for one in (None, "ensemble"))
+    generator: Any = before.players[1]
+    player: Any = after.players[1]
+    assert player.scores.log_density == generator.scores.log_density
+    assert player.gains.measured == tuple(gain for gain in generator.gains.measured if gain.metric == "log_likelihood")
+    assert player.gains.measured
+    assert "without labelled rows" in player.gains.note
+
+
+@pytest.mark.parametrize("baseline", [True, False])
+def test_a_predictor_that_failed_has_no_accuracy(baseline: bool) -> None:
+    specs = game_with("ensemble", "town").specs
+    isolated = Game(attach_alpha(nx.empty_graph(2), 1.0, isolated="alone"), specs)
+    outcome = play(isolated, moves=1, measurements=replace(TESTED, baseline=baseline))
+    player: Any = outcome.players[1]
+    with pytest.raises(ValueError, match="no personal model of player 1"):
+        load_personal(outcome, 1)
+    assert (player.accuracy, player.auc, player.scores.log_class) == (None, None, None)
+    assert {gain.metric for gain in player.gains.measured} <= {"log_likelihood"}
+    assert player.scores.log_density is not None
+    assert "the personal model failed" in player.gains.note
+
+
+def test_the_generator_has_no_accuracy_on_held_out_or_pooled_rows() -> None:
+    game: Any = game_with("ensemble")
+    unlabelled = game.specs[1].data.restrict(Space(tuple(v for v in SPACE if v.name != "town")))
+    game = Game(game.graph, {0: game.specs[0], 1: replace(game.specs[1], data=unlabelled)})
+    outcome: Any = play(game, moves=2)
+    pooled = Batch.concatenate([spec.holdout for spec in game.specs.values()])
+    right = load_personal(outcome, 0).class_probabilities(pooled).argmax(axis=1) == pooled["town"]
+    assert outcome.players[0].accuracy == right.mean()
+    assert {gain.metric for gain in outcome.players[1].gains.measured} == {"log_likelihood"}
 
 
 def test_the_final_accuracy_is_the_predictors() -> None:

@@ -92,6 +92,19 @@ def test_the_generator_has_no_accuracy_on_held_out_or_pooled_rows() -> None:
     assert {gain.metric for gain in outcome.players[1].gains.measured} == {"log_likelihood"}
 
 
+def test_a_player_without_rows_has_the_accuracy_of_its_predictor() -> None:
+    game: Any = game_with("ensemble")
+    game = Game(
+        attach_alpha(nx.complete_graph(2), {0: 0.5, 1: 0.0}),
+        {**game.specs, 1: replace(game.specs[1], data=None, holdout=None)},
+    )
+    outcome: Any = play(game, moves=2, measurements=TESTED)
+    right = load_personal(outcome, 1).class_probabilities(TEST).argmax(axis=1) == TEST["town"]
+    assert outcome.players[1].accuracy == right.mean()
+    assert not outcome.players[1].gains.measured
+    assert "without private rows" in outcome.players[1].gains.note
+
+
 def test_the_final_accuracy_is_the_predictors() -> None:
     outcome: Any = play(game_with("ensemble"), moves=1, measurements=TESTED)
     right = load_personal(outcome, 0).class_probabilities(TEST).argmax(axis=1) == TEST["town"]

@@ -10,6 +10,8 @@ from sklearn.metrics import log_loss, r2_score, roc_auc_score
 
 import nashgossip as ng
 
+from ....ray_runs import ray_session
+
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:privacy noise exceeds the signal")]
 
 BUDGET = {"privacy.epsilon": 8.0, "privacy.secret": False}
@@ -56,6 +58,15 @@ def _in_temporary_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Non
     ],
 )
 def test_classes(settings: dict[str, Any], model: str) -> None:
+    check_classes(settings, model)
+
+
+def test_classes_on_ray() -> None:
+    with ray_session():
+        check_classes({"play.runner": "ray", "play.mode": "synchronous"}, "personal model")
+
+
+def check_classes(settings: dict[str, Any], model: str) -> None:
     test = patients(200, 0, numeric=False)
     run = played(test, settings, numeric=False)
     scores = overall_scores(run)

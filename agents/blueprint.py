@@ -19,7 +19,7 @@ from .exchange.embedder import Embedder
 from .exchange.plan import ExchangePlan, plan_of
 from .parts import model_of
 from .player import Player
-from .releases import release_of, releases_of
+from .releases.secret import kept_release, releases_of
 
 Reader = Callable[[], PlayerSpec]
 
@@ -89,12 +89,12 @@ class Blueprint:
                 f"the source of player {self.name} read {spec.rows} rows, expected the {self.spec.rows} that the game "
                 "was made for; start a new run, or restore the original data"
             )
-        if (spec.release is None) != (self.spec.release is None):
+        if (spec.kept_release is None) != (self.spec.kept_release is None):
             raise GameError(
                 f"the game and the source of player {self.name} differ in privacy.secret; give both the same budget"
             )
-        if self.source is not None and spec.release is not None:
-            spec = with_release(spec, release_of(self.spec))
+        if self.source is not None and spec.kept_release is not None:
+            spec = with_release(spec, kept_release(self.spec))
         model = model_of(spec, (self.seed, self.index))
         if spec.space is not None and model.space != spec.space:
             raise GameError(

@@ -215,6 +215,7 @@ class DeferredCalls:
             arguments = [(one.what, one.rng) for one in requests]
             with WaitingFor(lambda: [request.player for request in requests]):
                 answers = models[0].at_once(requests[0].method, models, arguments)
+            answers = map(_screened, requests, answers, strict=True)
             if requests[0].rounding is not None:
                 answers = rounded_together(requests, answers)
         for call, request, answer in zip(calls, requests, answers, strict=True):
@@ -234,6 +235,10 @@ class DeferredCalls:
         for stage in stages:
             for call in stage:
                 call.error = ModelError(str(call.request.player), call.request.move, "play was interrupted")
+
+
+def _screened(request: Request, answer: tuple[Any] | None) -> tuple[Any] | None:
+    return answer if answer is None or request.screen is None else (request.screened(answer[0]),)
 
 
 @final

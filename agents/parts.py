@@ -1,7 +1,10 @@
 """Leads from the settings of a player to the parts that implement them.
 
     setting                   builder           part
+    release, privacy          release_of        what the model sees of the private rows
     family, model, commons    model_of          the generative model
+    sender                    passing_on_of     the messages, if they are not generated
+    release                   withholding_of    the removal of copies from the messages
     exchange                  exchanger_of      what a move does with the model and the messages
     gossip, personal          mailbox_of        the store of received messages
     rule, defence             weighting_of      the choice of the weights in each move
@@ -12,11 +15,13 @@ The players and engines reach optional features only through this module. A buil
 asks for it, so a process loads only what its players use.
 """
 
+from functools import partial
 from typing import Any, Protocol, cast
 
 from ..games import Game, GameError, PlayerSpec
 from ..games.adversaries import Flooder
 from ..games.checks.personal_scope import has_personal
+from ..games.model_traits import ModelFactory, ReleaseKind
 from ..games.personal import is_continual
 from ..games.player_spec import MAX_ROWS
 from .exchange.interface import Exchanger, Participant
@@ -24,11 +29,13 @@ from .exchange.plan import ExchangePlan
 from .exchange.rows.best_response import BestResponse
 from .mailbox import Mailbox
 from .models.exponential_family import ExponentialFamilyModel
-from .models.protocol import GenerativeModel, State
+from .models.protocol import GenerativeModel, State, accountant_of
 from .models.seeding import is_built_in, seed_of, seeded_result
 from .plugins import Plugin
-from .releases import with_own_release
-from .streams import PURPOSES
+from .releases.stage import Measurement, Release
+from .sending.passing_on import PassingOn
+from .sending.withholding import Withholding
+from .streams import PURPOSES, stream
 from .weighting.rules import Weighting
 
 
@@ -55,16 +62,45 @@ class Trainer(Part, Protocol):
         """Trains on the rows that the player holds after a move."""
 
 
-def model_of(spec: PlayerSpec, key: tuple[int, ...] = (0,)) -> GenerativeModel:
-    """Creates a new model from the specification of a player. `key` seeds the initial weights of a user's model."""
+def release_of(spec: PlayerSpec, key: tuple[int, int]) -> Release:
+    """Returns the release of a player. It leaves the rows as they are for a model that spends a budget itself."""
+    if spec.model is None or spec.commons:
+        return Release()
+    if spec.is_measured:
+        from .releases.choice import mechanism_of
+        from .releases.secret import kept_release
+
+        assert spec.private is not None
+        new_stream = partial(stream, *key, "release")
+        return Release(Measurement(mechanism_of(spec), spec.private, spec.parts, new_stream, kept_release(spec)))
+    if spec.release_kind == "protected":
+        from .releases.choice import protection_of
+
+        return Release(protection_of(spec))
+    return Release()
+
+
+def model_of(spec: PlayerSpec, key: tuple[int, ...] = (0,), release: ReleaseKind | None = None) -> GenerativeModel:
+    """Creates a new model from the specification of a player.
+
+    Arguments:
+        key: the seed of the initial weights of a user's model.
+        release: the rows that the model will learn from, if these are not the player's release.
+    """
     if spec.commons:
         from .models.estimators import Commons
 
         return Commons(spec.variables, spec.family)
-    if spec.model is not None:
-        is_ours = is_built_in(getattr(spec.model, "source", spec.model))
-        # With a budget, a constructor may take the seed of its noise from the global generators.
-        model = spec.model() if is_ours or spec.private else seeded_result(seed_of(*key), spec.model)
+    if isinstance(spec.model, ModelFactory):
+        make = partial(spec.model, release or spec.release_kind)
+        # With a budget of its own, a constructor may take the seed of its noise from the global generators.
+        spends_budget = spec.private is not None and not spec.is_measured
+        is_seeded = not (is_built_in(spec.model.source) or spends_budget)
+        model: GenerativeModel = seeded_result(seed_of(*key), make) if is_seeded else make()
+        if accountant_of(model) is None:
+            return model
+        from .releases.secret import with_own_release
+
         return with_own_release(model, spec)
     assert spec.family is not None  # PlayerSpec has one of the two
     return ExponentialFamilyModel(
@@ -75,6 +111,43 @@ def model_of(spec: PlayerSpec, key: tuple[int, ...] = (0,)) -> GenerativeModel:
         own=None if spec.private is None else spec.private_mean(),
         privacy=spec.private,
     )
+
+
+def passing_on_of(player: Participant) -> PassingOn | None:
+    """Returns the sender of a player that passes rows on, and None for one that generates its messages."""
+    spec = player.spec
+    if not spec.passes_on:
+        return None
+    from .models.trees.table import Table
+    from .releases.choice import modality_of
+    from .releases.generated import generated_rows
+
+    own_share = player.release
+    if not own_share.replaces_rows:
+        new_model = partial(model_of, spec, player.key)
+        new_stream = partial(stream, *player.key, "release")
+        own_share = Release(partial(generated_rows, player.name, new_model, new_stream, spec.samples))
+    model = player.model_as_is
+    has_rules = any(variable.rules for variable in model.space)
+    mend = Table(model.space).rows_within_rules if has_rules else None
+    keeps_means = spec.is_measured and modality_of(spec) == "arrays"
+    return PassingOn(player.name, model, spec, player.release, own_share, mend=mend, keeps_means=keeps_means)
+
+
+def withholding_of(player: Participant) -> Withholding | None:
+    """Returns the part that keeps copies of private rows out of the messages, or None if there may be copies.
+
+    Under a budget, no message may depend on a further look at the private rows. An exponential family keeps its exact
+    distribution, which theory predicts.
+    """
+    spec = player.spec
+    model = player.model_as_is
+    if isinstance(model, ExponentialFamilyModel) or not player.data or player.accountant is not None:
+        return None
+    if spec.release_kind in ("public", "budget"):
+        return None
+    label = getattr(model, "label", None)
+    return Withholding(model.space, player.data, label if isinstance(label, str) else spec.label, player.mailbox.count)
 
 
 def exchanger_of(player: Participant, plan: ExchangePlan | None) -> Exchanger:
@@ -139,6 +212,10 @@ def require_parts(game: Game) -> None:
                 f"the messages of player {player} have {rows:,} rows, expected at most {MAX_ROWS:,}; lower its "
                 "`samples`, or the `rows` of its attack"
             )
+    if any(spec.is_measured for spec in game.specs.values()):
+        from .releases.choice import require_mechanisms
+
+        require_mechanisms(game.specs)
     if has_personal(game):
         from .personal.building import require_personal
 

@@ -14,7 +14,7 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ..games import BatchError, PlayerSpec, Space
+from ..games import Batch, BatchError, PlayerSpec, Space
 from ..games.checks.balancing import ignores_weights
 from ..games.former_edges import IncomingWeights, previous_weights
 from ..games.messages.encoding import is_lossy
@@ -27,13 +27,13 @@ from .edges import Edges, FormerNeighbour, Neighbour
 from .exchange.embedder import Embedder
 from .exchange.interface import Exchanger
 from .exchange.plan import ExchangePlan, exchanging_spec
-from .exchange.rows.mixture import training_mixture
+from .exchange.rows.mixture import new_rows, training_mixture
 from .exchange.rows.move_log import MOST_LOGGED, log_as_array
+from .exchange.rows.stages import train
 from .forecast import Forecast, Work
 from .mailbox import Mailbox
 from .messages import Message
-from .models.checkpoints import checkpoint_of, restore
-from .models.protocol import GenerativeModel, ModelError, Source, State, own_sources
+from .models.protocol import Accountant, GenerativeModel, ModelError, Source, State, accountant_of, own_sources
 from .player_loops import PlayerLoop, begin_move
 from .sender import Move
 from .streams import PlayerStreams, stream
@@ -58,6 +58,10 @@ class Player:
         plan: the exchange of parameters that all players of the game follow. By default it follows from `spec`.
 
     Attributes:
+        model_as_is: the model without its postponed fit, for code that needs only its class, its space or its identity.
+        release: the stage that gives the model the private rows, or stand-ins for them.
+        passing_on: the stage that draws messages from the training mixture, or None if they are all generated.
+        withholding: the stage that keeps copies of private rows out of the messages, or None.
         moves: the number of moves made.
         ready: whether the model can generate rows. Until then the player sends no messages.
         awaited: the variables of `PlayerSpec.awaits` on which the model has not trained yet. The player sends no
@@ -87,7 +91,7 @@ class Player:
             plan = ExchangePlan.of({name: spec})
         spec = exchanging_spec(spec, plan)
         self.name = name
-        self.model = model
+        self.model_as_is = model
         self.spec = spec
         self.data = spec.parts
         self.key = seed, index  # All random streams of the player derive from it.
@@ -118,6 +122,9 @@ class Player:
         self.log: deque[Sequence[int]] = deque(maxlen=MOST_LOGGED)
 
         self.mailbox: Mailbox = parts.mailbox_of(self, plan)
+        self.release = parts.release_of(spec, self.key)
+        self.passing_on = parts.passing_on_of(self)
+        self.withholding = parts.withholding_of(self)
         self.exchanger: Exchanger = parts.exchanger_of(self, plan)
         self.speaker = self.exchanger.speaker
         self.weighting: Weighting | None = parts.weighting_of(self, weighting)
@@ -125,6 +132,19 @@ class Player:
         trainers = parts.trainers_of(self)
         self._trainers = tuple(trainers.items())  # Each has the key of its entry in the player's state.
         self.continual = trainers.get("personal")
+
+    @property
+    def model(self) -> GenerativeModel:
+        """The generator. If the player passes rows on and has postponed its fit, reading this carries the fit out."""
+        if self.passing_on is not None:
+            self.passing_on.fit(self.moves)
+        return self.model_as_is
+
+    @property
+    def accountant(self) -> Accountant | None:
+        """The accountant of the release or of the model, whichever spends the player's privacy budget, or None."""
+        measurement = self.release.measurement
+        return accountant_of(self.model_as_is) if measurement is None else measurement.accountant
 
     def open(self) -> Move:
         """Trains on the private rows alone, then generates the first messages.
@@ -324,7 +344,7 @@ class Player:
         return {
             **optional,
             **self.exchanger.state(self),
-            "model": checkpoint_of(self.model, self.data),
+            **self._state_of_stages(),
             "mailbox": self.mailbox.state(),
             "streams": self.streams.state(unused=unused_streams),
             "moves": self.moves,
@@ -335,10 +355,11 @@ class Player:
     def load(self, state: State) -> None:
         """Restores a result of `state()`. The player then continues exactly as the saved player would have.
 
-        A fork may list parts under `new_parts`, by their keys in the state. These keep their initial state.
+        A fork may list parts under `new_parts`, by their keys in the state. These keep their initial state,
+        and a new `model` learns from the restored mixture.
         """
         new_parts = state.get("new_parts", ())
-        restore(self.model, state["model"], self.data)
+        self.load_stages(state)
         self.mailbox.load(state["mailbox"], [n.space for n in self.senders.values()])
         self.streams.load(state["streams"])
         self.moves = operator.index(state["moves"])
@@ -360,6 +381,34 @@ class Player:
             self.previous_weights = IncomingWeights(float(self_weight), alpha)
         self.exchanger.load(self, state)
         self._accept(self.former)
+        if "model" in new_parts and self.ready:
+            train(self, self.moves, self.mixture() or self.private_sources(1.0))
+
+    def load_stages(self, state: State) -> None:
+        """Restores only the release, the model and the sender from a result of `state()`. This needs no graph."""
+        if self.release.measurement is not None:
+            self.release.measurement.load(state["release"])
+        if "model" in state.get("new_parts", ()):
+            return
+        if state["model"] is not None:
+            self.model_as_is.load(state["model"])
+        if self.passing_on is not None:
+            self.passing_on.load(state.get("pool"), self._private_rows, fitted=state["model"] is not None)
+
+    def _state_of_stages(self) -> dict[str, Any]:
+        """Returns the entries that `load_stages` reads. A model whose fit is postponed has the state None."""
+        sender = self.passing_on
+        state: dict[str, Any] = {"model": None if sender is not None and sender.is_pending else self.model.state()}
+        if sender is not None:
+            state["pool"] = sender.state()
+        if self.release.measurement is not None:
+            state["release"] = self.release.measurement.state()
+        return state
+
+    def _private_rows(self, streamed_in: int | None) -> Sequence[Batch]:
+        if streamed_in is None or self.spec.stream is None:
+            return self.data
+        return new_rows(self.data, self.spec.stream, *self.key, streamed_in)
 
     @property
     def logged(self) -> NDArray[np.int32]:
@@ -403,6 +452,17 @@ class Player:
             self.weighting.resize(self.senders)
 
 
+def restored_model(spec: PlayerSpec, state: State, *, seed: int, index: int) -> GenerativeModel:
+    """Returns the generator in a result of `Player.state`, and fits it if that was postponed."""
+    if state["model"] is not None:
+        model = parts.model_of(spec, (seed, index))
+        model.load(state["model"])
+        return model
+    player = Player(index, parts.model_of(spec, (seed, index)), spec, seed=seed, index=index)
+    player.load_stages(state)
+    return player.model
+
+
 def move_together(players: Mapping[Hashable, Player], *, first: bool = False) -> dict[Hashable, Move | ModelError]:
     """Makes one move for each of several players. The players receive no messages in the meantime.
 
@@ -428,13 +488,13 @@ def move_together(players: Mapping[Hashable, Player], *, first: bool = False) ->
 def _learn(player: Player, number: int, loop: PlayerLoop) -> None:
     with WaitingFor(lambda: [player.name]):
         player.learn(number)
-    loop.finish_with(player.model, "training")
+    loop.finish_with(player.model_as_is, "training")
 
 
 def _publish(player: Player, number: int, loop: PlayerLoop) -> Move:
     with WaitingFor(lambda: [player.name]):
         move = player.publish(number)
-    loop.finish_with(player.model, "generating")
+    loop.finish_with(player.model_as_is, "generating")
     return move
 
 

@@ -25,13 +25,15 @@ PURPOSES = (
     "personal",
     "send",
     "receive",
+    "release",
 )
 """The names of the random streams. Each purpose has its own stream, so that purposes do not affect each other.
 
 The stream `network` belongs to the simulated network, and all other streams belong to the player. Attacks use
 `conduct`, screening and trust use `screen`, a memory with a row budget uses `memory`, and the sampling of new private
 rows uses `rows`. Weighting rules use `weights`, player metrics use `metrics`, and encodings with short floats use
-`rounding`. A personal model uses `personal`, and the functions on messages use `send` and `receive`.
+`rounding`. A personal model uses `personal`, and the functions on messages use `send` and `receive`. The
+stand-ins of a budget, and the rows that are passed on in place of real ones, use `release`.
 """
 
 

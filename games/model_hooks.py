@@ -4,12 +4,10 @@ They are no promise to users. Their members begin with an underscore, so that th
 members of a user's subclass. Code asks for them with `implements`, and never by name.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from functools import cache
 from inspect import get_annotations, getmembers, isfunction
 from typing import Any, NamedTuple, Protocol, TypeGuard
-
-import numpy as np
 
 from ..topology._support.values.arrays import Array, Integers
 from .exchange.moments import Extent
@@ -51,12 +49,6 @@ class HasLabel(Protocol):
     _label: object
 
 
-class NamesLabel(Protocol):
-    """A model whose `_label` has a form of its own, and that also gives the name."""
-
-    _label_name: str | None
-
-
 class HasLimits(Protocol):
     """A model that clips the values that it predicts to these two limits, unless they are None."""
 
@@ -93,43 +85,14 @@ class BatchesClasses(Protocol):
     _batches_classes: bool
 
 
-class DrawsMessages(Protocol):
-    """A generator whose messages are not independent rows of `generate`."""
+class HasDependentRows(Protocol):
+    """A generator whose rows in one call are not independent."""
 
-    def _generate_message(self, n: int, rng: np.random.Generator) -> Batch:
-        """Takes the place of `generate` for the rows that are sent."""
-
-    def _message_noise(self, n: int) -> tuple[float, float]:
-        """Returns the `MessageNoise` of a message of n rows."""
-
-
-class CompletesMessages(Protocol):
-    """A generator whose class-balanced messages are not independent rows of `complete`."""
-
-    def _complete_message(self, labels: Batch, rng: np.random.Generator) -> Batch:
-        """Takes the place of `complete` for the rows that are sent."""
-
-
-class ExpectsMessageNoise(Protocol):
-    """A generator that knows before training how much less its messages vary than independent rows do."""
-
-    def _expected_variance(self, concentration: float, *, balanced: bool) -> float:
-        """Returns the usual factor of `_message_noise`, given the sum of the squared weights of its senders."""
-
-
-class MayHaveDependentRows(Protocol):
-    """A generator that says whether an unbalanced message may have less noise than independent rows."""
-
-    _has_dependent_rows: bool
+    def variance_of_mean(self, n: int, *, by_class: bool) -> float | None:
+        """Returns the variance of a mean over n rows relative to independent ones, or None if it is unknown."""
 
 
 # --- training ---------------------------------------------------------------------------------------------------------
-
-
-class MayStartAnew(Protocol):
-    """A model that says whether each move completes a new fit, even if that is the fit of a network."""
-
-    _starts_anew: bool
 
 
 class FitsSubsample(Protocol):
@@ -139,16 +102,6 @@ class FitsSubsample(Protocol):
     """
 
     _fit_noise: float
-
-
-class PostponesFits(Protocol):
-    """A model whose checkpoints need neither a postponed fit nor private rows, because the player supplies the rows."""
-
-    def _state_given(self, private: Sequence[Batch]) -> Mapping[str, Any]:
-        """Takes the place of `state`."""
-
-    def _load_given(self, state: Mapping[str, Any], private: Sequence[Batch]) -> None:
-        """Takes the place of `load`."""
 
 
 class RecordsLosses(Protocol):
@@ -194,22 +147,10 @@ class SharesScale(Protocol):
         """Fixes the scale, given the extent of each variable in the rows of all players."""
 
 
-class DelegatesRelease(Protocol):
-    """A model that leaves its private rows to another model, which makes the release."""
-
-    _delegated_releaser: Any
-
-
 class RequestsDevice(Protocol):
     """A neural model that keeps its option `device` as it was given, such as `auto`."""
 
     _requested_device: str
-
-
-class HidesRows(Protocol):
-    """A generator that protects its private rows without a budget, unless it is `_faithful`."""
-
-    _faithful: bool
 
 
 class CountsSteps(Protocol):

@@ -3,21 +3,27 @@
 `ModelTags` are declared by a class, and determine how its models are built. `ModelTraits` are read from a built model.
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property, partial
 from inspect import isfunction
-from typing import Any, Literal, Protocol, final, runtime_checkable
+from typing import Any, Literal, Protocol, final, get_args, runtime_checkable
 
 from ..topology._support.extras import is_instance
 from ..topology._support.values.arrays import Array
+from ..topology._support.values.mappings import without
 from .errors import GameError
-from .model_hooks import CountsSteps, HidesRows, RequestsDevice, implements
+from .model_hooks import CountsSteps, RequestsDevice, implements
 from .privacy import Privacy
 from .space import Space
 from .step_size import StepSize
+
+ReleaseKind = Literal["real", "public", "protected", "budget"]
+"""What a generator learns from in place of the private rows; see `PlayerSpec.release`."""
+
+Modality = Literal["table", "arrays", "texts"]
 
 _PACKAGE = __name__.partition(".")[0]
 
@@ -79,7 +85,8 @@ class ModelTags:
     """What a model can do and what it needs. A class or a factory function declares it as its attribute `model_tags`.
 
     A class without tags gets the label if it defines `class_shares`, `class_probabilities` or `generate_classes`. A
-    subclass that replaces `__init__`, `learn` or `generate` inherits only `privacy`, unless it repeats the declaration.
+    subclass that replaces `__init__`, `learn` or `generate` inherits only `privacy`, `modality` and a protected
+    `release`, unless it repeats the declaration.
 
     An experiment calls a class with the space and the options. If a class with tags has a class method
     `from_options(space, **options)`, that is called instead, unless a subclass replaces only the constructor. An
@@ -91,12 +98,19 @@ class ModelTags:
         label: whether the model's space includes the class label by default.
         gaps: whether the space includes the variables that indicate the missing values of a table.
         numeric: whether the model rejects categorical features. A table's numeric codes are then read as numbers.
-        privacy: how the model spends a privacy budget: on one `release`, or on training `steps`. It then takes the
-            argument `privacy` and has an `accountant`. With None, an experiment refuses to give it a budget.
+        modality: the form in which the model treats its variables: `table`, `arrays` or `texts`. Stand-ins are drawn
+            in the same form. With None, the variables decide.
+        release: what the model learns from if its player names no release: `real`, `protected` or `public` rows; see
+            `PlayerSpec.release`.
+        options_by_release: other defaults of the model's options, by the release of its player.
+        privacy: how the model spends a privacy budget itself: on one `release`, or on training `steps`. It then takes
+            the argument `privacy` and has an `accountant`. With None, it learns from stand-ins under the budget.
         multimodal: whether the model takes any number of arrays, so that `data.pool` gives it those of all players.
         needs_informed_rows: whether values that a sender has not learned yet do lasting harm to the model. Players
             then send only the variables that they observe, unless `publish` lists others.
-        refits: whether each call of `learn` is a cheap fit from scratch. Gains are then measured by default.
+        anew: whether each call of `learn` fits from scratch. A player that passes rows on then fits the model only
+            when it is used.
+        refits: whether that fit is also cheap, which implies `anew`. Gains are then measured by default.
         few_exchanges: whether one call of `learn` takes up all that a message holds, so that a few large messages are
             better than many small ones. An experiment then derives the length of the run and the size of messages.
             It does not for a model that spends a budget on training steps. Outside studies, one fit on the private rows
@@ -105,7 +119,7 @@ class ModelTags:
             Its options `model` and `tokenizer` may name files on Hugging Face's hub.
 
     Raises:
-        ValueError: `privacy` has another value.
+        ValueError: `privacy`, `modality` or `release` has another value.
 
     >>> class Centres:
     ...     model_tags = ModelTags(label=True)
@@ -114,9 +128,13 @@ class ModelTags:
     label: bool = False
     gaps: bool = False
     numeric: bool = False
+    modality: Modality | None = None
+    release: Literal["real", "protected", "public"] = "real"
+    options_by_release: Mapping[ReleaseKind, Mapping[str, Any]] = field(default_factory=dict, hash=False)
     privacy: Literal["release", "steps"] | None = None
     multimodal: bool = False
     needs_informed_rows: bool = False
+    anew: bool = False
     refits: bool = False
     few_exchanges: bool = False
     large: bool = False
@@ -124,21 +142,32 @@ class ModelTags:
     def __post_init__(self) -> None:
         if self.privacy not in ("release", "steps", None):
             raise ValueError(f"the tag privacy is {self.privacy!r}, expected 'release', 'steps' or None")
+        if self.modality not in (*get_args(Modality), None):
+            raise ValueError(f"the tag modality is {self.modality!r}, expected 'table', 'arrays', 'texts' or None")
+        if self.release not in ("real", "protected", "public"):
+            raise ValueError(f"the tag release is {self.release!r}, expected 'real', 'protected' or 'public'")
+        if self.refits:
+            object.__setattr__(self, "anew", True)
 
 
 def tags_of(model: Any) -> ModelTags:
     """Returns the tags that apply to a model class or a factory function.
 
     A subclass that replaces `__init__`, `learn` or `generate` may not handle the variables that its parent handles.
-    Unless it repeats the declaration, it inherits only `privacy`, which a game checks on the built model. Like a class
-    without any declaration, it gets the label if it defines a method that needs one.
+    Unless it repeats the declaration, it inherits only what protects the private rows. Like a class without any
+    declaration, it gets the label if it defines a method that needs one.
     """
     declared = declared_tags(model)
     own = members_below(model, "model_tags")
     if declared is not None and own.isdisjoint(_CORE_METHODS):
         return declared
     inherited = declared or ModelTags()
-    return ModelTags(label=bool(own & _CLASS_METHODS), privacy=inherited.privacy)
+    return ModelTags(
+        label=bool(own & _CLASS_METHODS),
+        modality=inherited.modality,
+        release="protected" if inherited.release == "protected" else "real",
+        privacy=inherited.privacy,
+    )
 
 
 def declared_tags(model: Any) -> ModelTags | None:
@@ -194,7 +223,7 @@ class ModelTraits:
         classifies: whether the model has `class_probabilities`.
         steps_per_move: the number of gradient steps in a move, if the model is a torch module that is given it.
         keeps_release: whether the model has secret noise, and its state has a place for its one release.
-        faithful: the option that turns off the default protection of private rows, or None if the model has none.
+        label: the attribute `label` of the model if it names a variable, and otherwise None.
     """
 
     name: str
@@ -213,7 +242,7 @@ class ModelTraits:
     classifies: bool = False
     steps_per_move: int | None = None
     keeps_release: bool = False
-    faithful: bool | None = None
+    label: str | None = None
 
     @staticmethod
     def of(model: Any) -> ModelTraits:
@@ -238,7 +267,7 @@ class ModelTraits:
             classifies=hasattr(model, "class_probabilities"),
             steps_per_move=model._steps_per_move if implements(model, CountsSteps) else None,
             keeps_release=may_release and "released" in model.state().get("privacy", {}),
-            faithful=model._faithful if implements(model, HidesRows) else None,
+            label=label if isinstance(label := getattr(model, "label", None), str) else None,
         )
 
     @staticmethod
@@ -322,11 +351,16 @@ class ModelFactory:
         if traits is not None:
             self.__dict__["traits"] = traits
 
-    def __call__(self) -> Any:
+    def __call__(self, release: ReleaseKind = "real") -> Any:
+        """Creates a model, with the `ModelTags.options_by_release` for the rows that it will learn from."""
         make = self.make
-        if BUILDING_ON_CPU.get() and isinstance(make, partial) and is_accelerator(make.keywords.get("device")):
-            return make(device="cpu")  # A user's model does not consult `BUILDING_ON_CPU`.
-        return make()
+        given = make.keywords if isinstance(make, partial) else {}
+        options = {}
+        if release != "real" and getattr(make, "func", make) is self.source:
+            options = without(tags_of(self.source).options_by_release.get(release, {}), *given)
+        if BUILDING_ON_CPU.get() and is_accelerator(given.get("device")):
+            options["device"] = "cpu"  # A user's model does not consult `BUILDING_ON_CPU`.
+        return make(**options)
 
     @property
     def device(self) -> str | None:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import Any, Literal, cast
+from typing import Any, Literal, cast, get_args
 
 import numpy as np
 from numpy.typing import NDArray
@@ -20,8 +20,7 @@ from .learned_weights import NOT_PRIVATE, LearnedWeights
 from .messages.encoding import is_lossy
 from .metadata.columns import Column
 from .metadata.row_groups import RowGroups
-from .model_hooks import HidesRows, implements
-from .model_traits import ModelFactory, ModelTraits, Tabulated, require_adapted
+from .model_traits import ModelFactory, ModelTraits, ReleaseKind, Tabulated, require_adapted, tags_of
 from .named.rows import Codebook
 from .personal import Personal
 from .privacy import Privacy, PrivacyError, released_mean
@@ -29,6 +28,9 @@ from .releases.kept import Query, Release
 from .space import Batch, Space
 from .specs.data_summary import DataSummary
 from .step_size import StepSize
+
+SenderKind = Literal["generate", "pass-on"]
+"""Where the rows of a message come from; see `PlayerSpec.sender`."""
 
 MAX_ROWS = 100_000
 """Players accept a message only if it has at most this many rows."""
@@ -112,7 +114,17 @@ class PlayerSpec:
             Players that share a variable need the same encoder for it.
         awaits: the names of variables that the private rows lack, such as the label. The player sends nothing until it
             has trained on each of them, because it could only send random values.
-        release: holds the player's one release if its privacy noise is secret, unless it uses DP-SGD. It is set
+        release: what a black-box model learns from. `protected` stand-ins hide the private rows, but guarantee no ε.
+            With `real`, it gets the rows themselves, and copies of identifiable ones are withheld from the messages.
+            With `public`, not even these are. None means `ModelTags.release`. A finite `privacy` always means `budget`.
+        sender: where the rows of a black-box model's messages come from: the model (`generate`), or its training
+            mixture (`pass-on`). Rows of a model of the real rows alone then stand for these. A move whose mixture has
+            rows that lack variables generates its messages.
+        target: the name of the numeric variable that is predicted, which a release describes in more detail.
+        bounds: public bounds `[low, high]` by variable, or a list of them with one for each value of an array. The
+            release of arrays under a budget clips the private values to them. The default is the bounds that the
+            variables declare. Experiments convert them from the units of the file to the scale of the variables.
+        kept_release: holds the player's one release if its privacy noise is secret, unless it uses DP-SGD. It is set
             automatically. A copy by `dataclasses.replace` shares it, unless the copy has other rows, another model or
             another budget.
         groups: the groups of the rows, for privacy audits. An experiment with `data.group` sets it.
@@ -147,7 +159,11 @@ class PlayerSpec:
     exchange: Exchange | Any = None
     encoders: Mapping[str, str] = field(default_factory=dict)
     awaits: tuple[str, ...] = ()
-    release: Release | None = field(default=None, kw_only=True)
+    release: ReleaseKind | None = field(default=None, kw_only=True)
+    sender: SenderKind = field(default="generate", kw_only=True)
+    target: str | None = field(default=None, kw_only=True)
+    bounds: Mapping[str, Any] = field(default_factory=dict, kw_only=True)
+    kept_release: Release | None = field(default=None, kw_only=True)
     groups: RowGroups | None = field(default=None, kw_only=True)
     pixels: tuple[str, ...] = field(default=(), kw_only=True)
     _initial: Array | None = field(default=None, kw_only=True)  # The start of a branch, for theory.
@@ -177,7 +193,8 @@ class PlayerSpec:
         self._convert_data()
         self._check_training()
         self._check_summary()
-        self._set("release", self._own_release())
+        self._check_stages()
+        self._set("kept_release", self._own_release())
 
     def _set(self, name: str, value: Any) -> None:
         """Sets a field of this frozen object during its construction."""
@@ -246,6 +263,19 @@ class PlayerSpec:
                 f"expected {(self.family.size,)}; make it by without_rows"
             )
 
+    def _check_stages(self) -> None:
+        if self.release is None and self.sender == "generate":
+            return
+        if self.release not in (*get_args(ReleaseKind), None):
+            raise GameError(f"release is {self.release!r}, expected one of {', '.join(get_args(ReleaseKind))}")
+        if self.sender not in get_args(SenderKind):
+            raise GameError(f"sender is {self.sender!r}, expected one of {', '.join(get_args(SenderKind))}")
+        if self.family is not None and (self.release == "protected" or self.sender == "pass-on"):
+            raise GameError(
+                "an exponential family neither learns from protected stand-ins nor passes rows on, because its exact "
+                "predictions would not hold; take a black-box model, such as naive-bayes"
+            )
+
     def _own_release(self) -> Release | None:
         """Returns the release for this player's rows, model and budget, or None if it keeps none."""
         if self.privacy is None or not self.privacy.secret or self.private is None:
@@ -254,9 +284,9 @@ class PlayerSpec:
             raise PrivacyError(
                 "a player with a budget has a family and a model, which would each make a release; leave one out"
             )
-        if self.traits is not None and not self.traits.keeps_release:
+        if self.traits is not None and not (self.traits.keeps_release or self.is_measured):
             return None
-        return (self.release or Release()).for_query(Query(self.model or self.family, self.privacy, self.parts))
+        return (self.kept_release or Release()).for_query(Query(self.model or self.family, self.privacy, self.parts))
 
     def _prepare_learned_weights(self) -> None:
         """Checks the settings for the rule `learned`, and switches a player with a neighbour limit to pull gossip."""
@@ -317,13 +347,31 @@ class PlayerSpec:
         return self.model.traits if isinstance(self.model, ModelFactory) else None
 
     @property
-    def _faithful(self) -> bool | None:
-        """The option that turns off the default protection of the rows, or None with a budget or another model."""
-        if self.private is not None or not isinstance(self.model, ModelFactory):
-            return None
-        if self.space is not None and not implements(self.model.source, HidesRows):  # No model need be built.
-            return None
-        return self.model.traits.faithful
+    def release_kind(self) -> ReleaseKind:
+        """What the player's model learns from, which follows from its budget, its `release` and the model's tags."""
+        if self.private is not None:
+            return "budget"
+        if self.commons:
+            return "public"
+        if self.release not in (None, "budget"):
+            return self.release
+        if not isinstance(self.model, ModelFactory):
+            return "real"
+        # A pair of models has the release of its generator, and a function that of the model which it builds.
+        declared = tags_of(self.model.source).release
+        return tags_of(self.model.model_class).release if declared == "real" else declared
+
+    @property
+    def is_measured(self) -> bool:
+        """Whether the player's release spends its privacy budget, because its black-box model does not."""
+        if self.private is None or (traits := self.traits) is None:
+            return False
+        return traits.budget is None and tags_of(traits.model_class).privacy is None
+
+    @property
+    def passes_on(self) -> bool:
+        """Whether the player's messages hold rows of its training mixture. A commons and a baseline have no sender."""
+        return self.sender == "pass-on" and not self.commons and self.exchange is None
 
     @property
     def variables(self) -> Space:
@@ -418,7 +466,7 @@ class PlayerSpec:
             return np.asarray(self.summary.statistics, np.float64)
         if self.private is None:
             return self.family.mean_statistics(self.parts[0])
-        release = self.release or Release()
+        release = self.kept_release or Release()
         if release.value is None:
             release.value = released_mean(self.family, self.parts[0], self.private)
         return np.array(release.value, np.float64)

@@ -10,7 +10,7 @@ from ..exchange.embedder import embed_together
 from ..garbage import allocating_in_bulk
 from ..messages import Message
 from ..metrics.views import spending
-from ..models.protocol import ModelError, State, accountant_of
+from ..models.protocol import ModelError, State
 from ..placement import Placements
 from ..player import Player, move_together
 from ..sender import Move
@@ -296,5 +296,5 @@ def take_back(player: Player, state: State) -> None:
     """Rolls a player back to an earlier state. The rollback does not refund any spent privacy budget."""
     spent = spending(player)
     player.load(state)
-    if spent and (accountant := accountant_of(player.model)) is not None:
+    if spent and (accountant := player.accountant) is not None:
         accountant.keep(spent)

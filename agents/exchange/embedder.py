@@ -11,23 +11,14 @@ from numpy.typing import NDArray
 from ...games import PlayerSpec
 from ...games.checks.balancing import balanced_classes
 from ...games.embedding.features import FEATURES, Embedding, FeatureMap
-from ...games.families.base import Array
-from ...games.model_hooks import (
-    CountsSteps,
-    DrawsMessages,
-    FitsSubsample,
-    MayHaveDependentRows,
-    MayStartAnew,
-    implements,
-    is_short_move,
-)
+from ...games.model_hooks import CountsSteps, FitsSubsample, HasDependentRows, implements, is_short_move
 from ...games.model_traits import tags_of
 from ...topology._support.extras import is_instance
 from ...topology._support.values.mappings import by_key
 from ..deferred_calls import when_done
 from ..models.protocol import GenerativeModel, ModelError, State, limited_threads
-from ..models.sampling import MessageNoise
 from ..sender import Generated
+from ..sending.pool import Pool
 
 _SMALL_BYTES = 2**14
 """The largest size of a message whose features cost less than the NumPy calls that compute them alone."""
@@ -45,11 +36,15 @@ class Embedder:
     def __init__(self, features: FeatureMap, model: GenerativeModel, spec: PlayerSpec) -> None:
         self._features = features
         self._model: Any = model
-        self._has_known_noise = _has_known_noise(model, spec)
+        self._shows_variance = _shows_variance(spec)
+        self._has_known_noise = (
+            self._shows_variance and _variance_factor(model, spec.samples, spec.balanced) is not None
+        )
         self.rows_were_changed = False  # `Gossip.send` has changed the rows of this move, and may have repeated some.
         self._has_short_moves = implements(model, CountsSteps) and is_short_move(model._steps_per_move)
-        self._draws_messages = implements(type(model), DrawsMessages)
-        self._first: _Result | None = None
+        self._has_dependent_rows = implements(model, HasDependentRows)
+        self._is_balanced = spec.balanced
+        self._is_from_pool = False
         self._newest: _Result | None = None
         self._was_read = False
         self._read_in_a_row = 0  # The number of successive moves whose embeddings were read.
@@ -63,24 +58,34 @@ class Embedder:
     @property
     def _draws(self) -> int:
         """The number of messages that are embedded. A repetition shows the variance of any sampling."""
-        return 1 if self._has_known_noise and not self.rows_were_changed else 2
+        return 1 if (self._has_known_noise or self._is_from_pool) and not self.rows_were_changed else 2
 
-    def update(self, move: int, sent: Sequence[Generated], generate: Callable[[int], Generated]) -> None:
-        """Takes the rows that a move has `sent`, once they exist. `generate(k)` supplies a missing k-th draw."""
-        when_done(self._model, partial(self._take, move, sent[: self._draws], generate))
+    def update(
+        self, move: int, sent: Sequence[Generated], generate: Callable[[int], Generated], pool: Pool | None = None
+    ) -> None:
+        """Takes the rows that a move has `sent`, once they exist.
+
+        `generate(k)` supplies a missing k-th draw. `pool` is the source of the rows if they were passed on.
+        """
+        self._is_from_pool = pool is not None and self._shows_variance
+        take = partial(self._take, move, sent[: self._draws], generate, pool)
+        if pool is None:
+            when_done(self._model, take)
+        else:
+            take()
 
     def state(self) -> State:
-        """Returns the embeddings, for a checkpoint."""
-        return {"first": self._first_mean(), "newest": self.newest}
+        """Returns the embedding, for a checkpoint."""
+        return {"newest": self.newest}
 
     def load(self, state: State) -> None:
         """Restores a result of `state()`, or an empty dictionary."""
-        first = state.get("first")
         newest = state.get("newest")
-        self._first = None if first is None else _Result(first)
         self._newest = None if newest is None else _Result(newest)
 
-    def _take(self, move: int, sent: Sequence[Generated], generate: Callable[[int], Generated]) -> None:
+    def _take(
+        self, move: int, sent: Sequence[Generated], generate: Callable[[int], Generated], pool: Pool | None
+    ) -> None:
         for rows, _ in sent:
             if rows.promise is not None:  # The model failed, which the engine reports.
                 return
@@ -93,28 +98,21 @@ class Embedder:
             self._newest = _Result(Embedding(np.full(FEATURES, np.nan), 0.0, 1.0, move, False).packed())
             return
         rows = messages[0][0]
-        message_noise = None
-        first = None
-        if len(messages) == 1 and self._draws_messages:
-            message_noise = self._model._message_noise(len(rows))
-            first = self._first_mean()
-        fit_noise = self._model._fit_noise if implements(self._model, FitsSubsample) else 0.0
+        factor = 1.0
+        if len(messages) == 1 and pool is not None:
+            factor = pool.variance_of_mean(len(rows))
+        elif len(messages) == 1 and self._has_dependent_rows:
+            factor = _variance_factor(self._model, len(rows), self._is_balanced) or 1.0
+        fit_noise = self._model._fit_noise if pool is None and implements(self._model, FitsSubsample) else 0.0
         is_gradual = self._is_gradual or (move > 0 and self._has_short_moves)  # The first fit has its own length.
-        result = _Result(_Sample(move, messages, message_noise, first, fit_noise, is_gradual))
+        result = _Result(_Sample(move, messages, factor, fit_noise, is_gradual and pool is None))
 
         # If each move is recorded, large messages are embedded here, so that they do not block an actor's event loop.
         self._read_in_a_row = self._read_in_a_row + 1 if self._was_read else 0
         self._was_read = False
         if (move == 0 or self._read_in_a_row >= 2) and rows.nbytes > _SMALL_BYTES:
             _compute(self._features, [result])
-        if move == 0:
-            self._first = result
         self._newest = result
-
-    def _first_mean(self) -> NDArray[np.float32] | None:
-        """Returns the mean features after the training on the private rows alone, if there was any."""
-        values = self._values(self._first)
-        return None if values is None else values[:FEATURES]
 
     def _values(self, result: _Result | None) -> NDArray[np.float32] | None:
         if result is None:
@@ -128,7 +126,7 @@ class Embedder:
     def _is_gradual(self) -> bool:
         """Whether the model is or holds a torch network, and does not declare that one move completes its fit."""
         tags = tags_of(type(self._model))
-        if tags.refits or tags.few_exchanges or (implements(self._model, MayStartAnew) and self._model._starts_anew):
+        if tags.anew or tags.few_exchanges:
             return False
         parts = [self._model, *getattr(self._model, "__dict__", {}).values()]
         return any(_is_trainable(part) or tags_of(type(part)).privacy == "steps" for part in parts)
@@ -148,13 +146,12 @@ def embed_together(embedders: Iterable[Embedder | None]) -> None:
 class _Sample:
     """The rows that a model generated after a move, with what the model declared about their noise at that time.
 
-    `first` holds the mean features of the model's first rows, which only `message_noise` needs.
+    `factor` is the variance of their mean, relative to that of independent rows.
     """
 
     move: int
     messages: Sequence[Generated]
-    message_noise: MessageNoise | None
-    first: NDArray[np.float32] | None
+    factor: float
     fit_noise: float
     is_gradual: bool
 
@@ -183,9 +180,7 @@ def _embeddings(features: FeatureMap, samples: Sequence[_Sample]) -> Embedding:
     if repeated:
         second_means, _, _ = features.of_messages([samples[k].messages[1] for k in repeated])
         variances[repeated] = ((means[repeated] - second_means) ** 2).mean(axis=1) / 2
-    for k, sample in enumerate(samples):
-        if sample.message_noise is not None:
-            variances[k] = _of_dependent_rows(sample, sample.message_noise, means[k], variances[k])
+    variances *= [sample.factor for sample in samples]
     # This noise is new in each move, so it is no error of the model.
     fit_noises = np.array([sample.fit_noise for sample in samples])
     variances += fit_noises * np.maximum(1 - np.vecdot(means, means) / FEATURES, 0.0)
@@ -193,22 +188,13 @@ def _embeddings(features: FeatureMap, samples: Sequence[_Sample]) -> Embedding:
     return Embedding(means, variances, freedoms, moves, [sample.is_gradual for sample in samples])
 
 
-def _of_dependent_rows(sample: _Sample, noise: MessageNoise, mean: Array, variance: float) -> float:
-    """Corrects the `variance` that the `mean` features of a sample would have if its rows were independent."""
-    factor, own = noise
-    if sample.first is not None and own < 1:  # A fixed share removes the variance between own and other rows.
-        rows, _ = sample.messages[0]
-        variance -= own / (1 - own) * ((mean - sample.first) ** 2).mean() / len(rows)
-    return factor * max(variance, 0.0)
+def _shows_variance(spec: PlayerSpec) -> bool:
+    """Returns whether a single message shows the variance of its rows. That needs two rows of each weighted class."""
+    return not spec.stratified and spec.samples >= 2 * (balanced_classes(spec) if spec.balanced else 1)
 
 
-def _has_known_noise(model: GenerativeModel, spec: PlayerSpec) -> bool:
-    """Returns whether a single message shows its sampling variance. That needs two rows of each weighted class."""
-    if spec.stratified:
-        return False
-    if spec.balanced:
-        return spec.samples >= 2 * balanced_classes(spec)
-    return spec.samples >= 2 and not (implements(model, MayHaveDependentRows) and model._has_dependent_rows)
+def _variance_factor(model: GenerativeModel, rows: int, balanced: bool) -> float | None:
+    return model.variance_of_mean(rows, by_class=balanced) if implements(model, HasDependentRows) else 1.0
 
 
 def _is_trainable(part: object) -> bool:

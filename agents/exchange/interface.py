@@ -18,8 +18,11 @@ from ..edges import FormerNeighbour, Neighbour
 from ..forecast import Forecast, Work
 from ..mailbox import Mailbox, Received
 from ..messages import Message
-from ..models.protocol import GenerativeModel, Source, State, limited_threads
+from ..models.protocol import Accountant, GenerativeModel, Source, State, limited_threads
+from ..releases.stage import Release
 from ..sender import Move, Speaker
+from ..sending.passing_on import PassingOn
+from ..sending.withholding import Withholding
 from ..streams import PlayerStreams
 from ..weighting.rules import Weighting, Weights
 from .embedder import Embedder
@@ -124,7 +127,10 @@ class Participant(Protocol):
     """The members of a `Player` that its exchanger and its other parts may use. `Player` documents them."""
 
     name: Hashable
-    model: GenerativeModel
+    model_as_is: GenerativeModel
+    release: Release
+    passing_on: PassingOn | None
+    withholding: Withholding | None
     spec: PlayerSpec
     data: tuple[Batch, ...]
     key: tuple[int, int]
@@ -150,6 +156,16 @@ class Participant(Protocol):
     audited: bool
     rejected: Counter[str]
     log: deque[Sequence[int]]
+
+    @property
+    def model(self) -> GenerativeModel:
+        """The generator, after any postponed fit."""
+        ...
+
+    @property
+    def accountant(self) -> Accountant | None:
+        """The accountant of the player's privacy budget, or None."""
+        ...
 
     def private_sources(self, weight: float) -> list[Source]:
         """Returns the private rows as training sources with the given total weight."""

@@ -9,6 +9,7 @@ from ...games import Game, PlayerSpec
 from ...games.exchange.context import sends_any_arrays
 from ...games.exchange.settings import Exchange, ExchangeError
 from ...games.exchange.spanning_tree import spanning_tree
+from ...games.model_hooks import SharesScale, implements
 from ...games.model_traits import building_on_cpu
 from ...games.privacy import PrivacyError
 from ..models.protocol import HasParameters
@@ -83,6 +84,12 @@ def _require_consistent(player: Hashable, spec: PlayerSpec, network: SharedNetwo
         raise PrivacyError(
             f"player {player} has a privacy budget, but would send the parameters of a personal model, which is "
             "trained without noise; set model.personal.kind=same, leave out the budget, or set play.exchange=data"
+        )
+    has_stand_ins = spec.release_kind == "protected" or spec.is_measured
+    if network is None and has_stand_ins and spec.traits and implements(spec.traits.model_class, SharesScale):
+        raise PrivacyError(
+            f"player {player} learns from stand-ins, but modules that average their parameters share a scale, which is "
+            "measured on the real rows; leave out model.release and the budget, or set play.exchange=data"
         )
     if settings.fine_tune == "auto" and (network or spec.model or spec.private):
         raise ExchangeError(

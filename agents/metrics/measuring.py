@@ -69,7 +69,7 @@ class PlayerMeasurement:
         found: dict[str, Any] = {}  # the fields of `Findings`
         store: Callable[[], State | None] | None = None
         # Scores call a user's model in many ways, and each call may use the global random generators.
-        with seeded_for(player.model, *player.key, player.moves):
+        with seeded_for(player.model_as_is, *player.key, player.moves):
             if self.rows:
                 results["samples"] = self._examined_rows(found, player)
             if self.regret_steps:

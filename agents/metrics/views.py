@@ -15,7 +15,6 @@ from ..models.protocol import (
     Array,
     ModelError,
     State,
-    accountant_of,
 )
 from ..player import Player
 from .recorded import COUNTERS
@@ -74,11 +73,11 @@ def mean_parameters(player: Player) -> Array | None:
     Raises:
         ModelError: the model failed.
     """
-    family_class: type = type(getattr(player.model, "family", None))
-    if _is_partial(family_class) and not isinstance(player.model, Tabulated):
+    family_class: type = type(getattr(player.model_as_is, "family", None))
+    if _is_partial(family_class) and not isinstance(player.model_as_is, Tabulated):
         return None
     try:  # `model_failures` would take longer than the rest of this function
-        mean: Array | None = getattr(player.model, "mean_parameters", None)
+        mean: Array | None = getattr(player.model_as_is, "mean_parameters", None)
         return None if mean is None else np.asarray(mean)
     except Exception as error:
         raise ModelError.of(player.name, player.moves, "mean_parameters", error) from error
@@ -142,7 +141,7 @@ def shares(player: Player) -> Mapping[Hashable, float] | None:
 
 def privacy_spent(player: Player) -> PrivacySpent | None:
     """Returns the privacy budget that the player has spent, or None if it has no budget."""
-    accountant = accountant_of(player.model)
+    accountant = player.accountant
     if accountant is None:
         return None
     spent = accountant.spent()
@@ -157,7 +156,7 @@ def spending(player: Player) -> State:
 
     The state changes each time that the model uses private rows.
     """
-    accountant = accountant_of(player.model)
+    accountant = player.accountant
     return {} if accountant is None else accountant.state()
 
 

@@ -77,7 +77,7 @@ class ReleaseAccountant:
     """The privacy accountant for statistics that are released once. Their first use spends the whole budget.
 
     With secret noise, a black-box model keeps its release in `state()["privacy"]["released"]`, which is None
-    before training. After `load` has restored a release, the model must draw no other; see `agents.releases`.
+    before training. After `load` has restored a release, the model must draw no other; see `agents.releases.secret`.
 
     Arguments:
         budget: the privacy budget with which the statistics were released.

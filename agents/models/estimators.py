@@ -22,7 +22,6 @@ from ...topology._support.ignored import warn_caller
 from ...topology._support.phrases import error_text, first_names
 from ...topology._support.plugins import Reference, split_reference
 from ...topology._support.signatures import parameters_of
-from .describing.description import Description
 from .encoding import Arrays, Encoding
 from .numerics import normalised
 from .protocol import (
@@ -50,7 +49,7 @@ class _Refitted(ABC):
     """A base class that fits a new estimator in each call of `learn`, on rows resampled from the sources."""
 
     space: Space
-    _starts_anew = True  # One move completes the fit, even that of a network.
+    model_tags = ModelTags(anew=True)
     _fit_noise = 0.0
 
     def __init__(self, space: Space, rows: int) -> None:
@@ -220,8 +219,7 @@ class SynthesizerModel(_Refitted):
     5
     """
 
-    model_tags = ModelTags(label=True)
-    _model_description = Description(trains_on_release=True)
+    model_tags = ModelTags(label=True, anew=True)
 
     def __init__(
         self,
@@ -376,8 +374,8 @@ def _takes_rows(make: Callable[..., Any]) -> bool:
 class EmpiricalModel:
     """Stores rows resampled from its sources, and samples from them with replacement (a bootstrap).
 
-    This model offers no privacy, because it generates exactly the rows that it was trained on. Use it as a reference
-    for the quality of synthetic data, and not for private data.
+    It generates exactly the rows that it was trained on, so choosing it declares them public unless the player names
+    another release. Use it as a reference for the quality of synthetic data.
 
     Arguments:
         space: the variables of the rows. Each variable may be of any kind.
@@ -387,9 +385,8 @@ class EmpiricalModel:
         ValueError: `rows` is below 1.
     """
 
-    model_tags = ModelTags(label=True)
+    model_tags = ModelTags(label=True, anew=True, release="public")
     space: Space
-    _starts_anew = True
 
     def __init__(self, space: Space, *, rows: int = 10_000) -> None:
         require_at_least(1, rows=rows)

@@ -4,7 +4,7 @@ The sources may have missing variables.
 """
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Hashable, Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from functools import cached_property
 from typing import Any, cast
 
@@ -62,8 +62,6 @@ class ExponentialFamilyModel:
     smoothing: float
     step: StepSize
     alone = frozenset({"learn"})
-    _stand_ins: Callable[[Sequence[Source], np.random.Generator], list[Source]] | None = None
-    """Under a privacy budget, a function that replaces the private sources by rows drawn from their release."""
 
     def __init__(
         self,
@@ -118,9 +116,6 @@ class ExponentialFamilyModel:
         Raises:
             BoundaryError: the new μ is invalid for a `PartialFamily`. The model is then left unchanged.
         """
-        if self._stand_ins is not None and self.accountant is not None and (mine := [s for s in sources if s.own]):
-            drawn = [source._replace(own=True) for source in self._stand_ins(mine, rng)]  # to be smoothed
-            sources = [*drawn, *(s for s in sources if not s.own)]
         self._step_towards(self._response(sources))
         if self.accountant is not None and any(source.own for source in sources):
             self.accountant.used = True

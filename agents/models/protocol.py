@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from threadpoolctl import ThreadpoolController
 
 from ...games import Batch, BatchError, Privacy, Space, SpaceError, Variable
-from ...games.model_hooks import CompletesMessages, DrawsMessages, HasDecisionRule, HidesRows, implements
+from ...games.model_hooks import HasDecisionRule, implements
 from ...games.privacy import PrivacySpent
 from ...games.variables.variable import is_numeric_scalar
 from ...topology._support.phrases import error_text
@@ -36,8 +36,8 @@ class Source(NamedTuple):
     Arguments:
         batch: the rows.
         weight: the weight α of the source. The weights of the sources of one move sum to 1.
-        own: whether these are the player's private rows. If False, they are synthetic rows that the player has
-            received.
+        own: whether these are the player's private rows, or the stand-ins that its release has put in their place. If
+            False, they are synthetic rows that the player has received.
     """
 
     batch: Batch
@@ -259,11 +259,9 @@ def accountant_of(model: Any) -> Accountant | None:
 
 
 def lift_budget(model: Any) -> None:
-    """Makes a model train without its privacy budget and its default protection. The model must then send nothing."""
+    """Makes a model train without its own privacy budget, if it has one. The model must then send nothing."""
     if accountant_of(model) is not None:
         model.accountant = None
-    if implements(model, HidesRows):
-        model._faithful = True
 
 
 # --- calls of a model -------------------------------------------------------------------------------------------------
@@ -302,7 +300,7 @@ class Request:
         threads: the maximum number of threads (see `limited_threads`); None for the defaults of the libraries.
         rounding: a function that rounds generated rows to the precision of the message encoding, or None for no
             rounding.
-        for_message: whether generated rows will be sent; see `DrawsMessages` and `CompletesMessages`.
+        screen: a function that is applied to generated rows before their rounding, and keeps their number, or None.
     """
 
     player: Hashable
@@ -313,7 +311,7 @@ class Request:
     rng: np.random.Generator
     threads: int | None = None
     rounding: Callable[[Batch], Batch] | None = None
-    for_message: bool = False
+    screen: Callable[[Batch], Batch] | None = None
 
     @property
     def rows(self) -> int:
@@ -332,22 +330,29 @@ class Request:
         try:
             with seeded(self.model, self.rng), WaitingFor(lambda: [self.player], self.model):
                 call = getattr(self.model, self.method)
-                # The class is asked, because a wrapper must not be bypassed.
-                if self.for_message and self.method == "generate" and implements(type(self.model), DrawsMessages):
-                    call = self.model._generate_message
-                elif self.for_message and self.method == "complete" and implements(type(self.model), CompletesMessages):
-                    call = self.model._complete_message
                 with nullcontext() if limit is None else limited_threads(limit):
                     answer = call(self.what, self.rng)
         except Exception as error:
             raise ModelError.of(self.player, self.move, self.method, error) from error
         return self.checked(answer)
 
+    def screened(self, answer: Any) -> Any:
+        """Applies `screen` once to generated rows, and returns the result or its error. Other answers are unchanged."""
+        screen = self.screen
+        self.screen = None
+        if screen is None or not isinstance(answer, Batch) or answer.space != self.model.space:
+            return answer
+        try:
+            return screen(answer)
+        except ValueError as error:
+            return error
+
     def checked(self, answer: Any) -> Any:
         """Validates the result of the model call, and returns it. Generated rows are rounded if `rounding` is set.
 
         It raises `ModelError` if `generate` did not return the requested number of rows over the model's variables.
         """
+        answer = self.screened(answer)
         if isinstance(answer, Exception):
             raise ModelError.of(self.player, self.move, self.method, answer) from answer
         if self.method == "learn":

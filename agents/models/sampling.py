@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from functools import partial
 from itertools import pairwise
-from typing import NamedTuple, final
+from typing import final
 
 import numpy as np
 
@@ -15,18 +15,6 @@ from .protocol import Array, Indices, Source
 
 _SKEW = 0.2
 """Label skew begins at this total variation distance between the class shares of private and received rows."""
-
-
-class MessageNoise(NamedTuple):
-    """How the rows of a built-in model's message differ from independent ones; see `Embedder`.
-
-    Arguments:
-        factor: the variance of a mean over the message, relative to that over independent rows.
-        own_share: the share of rows that come from the model of the private rows, if that share is fixed, and else 0.
-    """
-
-    factor: float = 1.0
-    own_share: float = 0.0
 
 
 def allocate(weights: Sequence[float] | Array, n: int, rng: np.random.Generator) -> Indices:

@@ -1,26 +1,22 @@
 """Models of tabular data with missing values: a joint probability table and naive Bayes."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import final
 
 import numpy as np
 from numpy.typing import NDArray
 from scipy.special import logsumexp, softmax
 
-from ...games import Batch, BoundaryError, Privacy, Space, SpaceError, StepSize, family_for
+from ...games import Batch, BoundaryError, Space, SpaceError, StepSize, family_for
 from ...games.checks.model_space import require_known
 from ...games.families.composite import ClassConditional, Product
 from ...games.families.discrete import Cells, completed
 from ...games.model_traits import ModelTags
-from ...games.privacy import PrivacyError
 from ...games.specs.classes import label_of
 from ...topology._support.values.shares import row_shares
-from .accounting import PrivacyPlan
-from .describing.description import Description
 from .exponential_family import ExponentialFamilyModel, PartialFamily
-from .mixture.private.rows import PrivateRows
 from .numerics import slices_of, totals_by
-from .protocol import Array, State, require_class
+from .protocol import Array, require_class
 
 # --- a joint table ----------------------------------------------------------------------------------------------------
 
@@ -193,12 +189,8 @@ class NaiveBayesModel(ExponentialFamilyModel):
         label: the name of the categorical class variable; None for a single class.
         smoothing: the pseudo-count λ of the prior on the private rows.
         step: the step size η_t. The first call of `learn` uses the step size 1, and does not count towards t.
-        privacy, plan, bounds: as for `LowRankMixtureModel`. With a budget, rows drawn from that model's release replace
-            the private rows.
 
     Raises:
-        PrivacyError: there is a budget, and a variable other than the label is categorical or a count, or has neither
-            bounds nor `privacy.clip`.
         SpaceError: `label` is not a scalar categorical variable of the space.
 
     Without smoothing, `learn` raises `BoundaryError` if a class or a value never occurs.
@@ -213,8 +205,7 @@ class NaiveBayesModel(ExponentialFamilyModel):
     array([0, 1])
     """
 
-    model_tags = ModelTags(label=True, privacy="release")
-    _model_description = Description(gaussian_release=True)
+    model_tags = ModelTags(label=True, modality="arrays")
     family: IndependentColumns
 
     def __init__(
@@ -224,36 +215,10 @@ class NaiveBayesModel(ExponentialFamilyModel):
         label: str | None = None,
         smoothing: float = 1.0,
         step: StepSize | None = None,
-        privacy: Privacy | None = None,
-        plan: PrivacyPlan | None = None,
-        bounds: Mapping[str, Sequence[float]] | None = None,
     ) -> None:
         super().__init__(IndependentColumns(space, label), smoothing=smoothing, step=step)
         if label is not None:
             self._offer_classes(label)
-        self._private: PrivateRows | None = None
-        if privacy is not None and privacy.finite:
-            values = [v for v in space if v.name != label]
-            if not values or any(v.kind not in ("real", "binary") for v in values):
-                raise PrivacyError(
-                    "naive Bayes with a privacy budget needs real-valued or binary variables beside the label, and no "
-                    "others; for categories and counts use `trees`, or the family class-conditional-product"
-                )
-            self._private = PrivateRows(values, None if label is None else space[label], privacy, plan, bounds)
-            self.accountant, self.rows_needed = self._private.accountant, self._private.rows_needed
-            self._stand_ins = self._private.stand_ins
-
-    def state(self) -> State:
-        """Returns the mean parameters μ and the number of steps taken, and with a privacy budget also the release."""
-        if self._private is None or self.accountant is None:
-            return super().state()
-        return {**super().state(), "privacy": self._private.state()}
-
-    def load(self, state: State) -> None:
-        """Restores the model from a result of `state()`."""
-        super().load(state)
-        if self._private is not None and self.accountant is not None:
-            self._private.load(state["privacy"])
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Imputes the missing variables of each row with one sample from p(missing | observed)."""

@@ -50,7 +50,7 @@ class ContinualTraining:
         Raises:
             ModelError: a deferred call of a generator failed.
         """
-        flush(player.model)  # It is unconditional, because the batching of generators affects their rounding.
+        flush(player.model_as_is)  # It is unconditional, because the batching of generators affects their rounding.
         if self._failure is not None:
             return
         rng = self._stream(player.moves)

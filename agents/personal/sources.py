@@ -81,9 +81,11 @@ def _learned(player: Participant, model: PersonalModel, weights: Weights) -> Wei
     """Returns the weights that best predict a left-out private row. A player with fewer than two rows keeps its own."""
     alpha = {sender: weight for sender, (weight, _) in weights.heard.items()}
     held: dict[Hashable, Sequence[Received]] = {sender: one for sender, (_, one) in weights.heard.items()}
-    rule = CrossValidation(_LEARNED, player.spec, model if isinstance(model, ExponentialFamilyModel) else player.model)
+    rule = CrossValidation(
+        _LEARNED, player.spec, model if isinstance(model, ExponentialFamilyModel) else player.model_as_is
+    )
     rule.resize(held)
     own, chosen = rule(
-        WeightContext(player.name, player.moves + 1, weights.own, alpha, held, (), player.model, player.key)
+        WeightContext(player.name, player.moves + 1, weights.own, alpha, held, (), lambda: player.model, player.key)
     )
     return Weights(own, {sender: (weight, held[sender]) for sender, weight in chosen.items()})

@@ -101,7 +101,7 @@ def _keep_own_answer_exact(player: Player, model: Ensemble, sources: list[Source
 
 def _new_model(player: Player, seed: int) -> PersonalModel:
     model = personal_model_of(player.spec, seed)
-    if model is player.model:
+    if model is player.model_as_is:
         raise ValueError("it is the player's generator, expected a new model at each call")
     if cast("Personal", player.spec.personal).like_generator:
         lift_budget(model)

@@ -6,7 +6,6 @@ from typing import Any, cast
 from ...games import Defence, GameError
 from ...games.learned_weights import NOT_PRIVATE, LearnedWeights
 from ..exchange.interface import Participant
-from ..models.protocol import accountant_of
 from ..plugins import Plugin
 from .guard import Guard
 from .learned.rule import CrossValidation
@@ -31,9 +30,9 @@ def weighting_of(owner: Participant, given: Any) -> Weighting:
 
 
 def _learned(settings: LearnedWeights, owner: Participant) -> CrossValidation:
-    if owner.data and accountant_of(owner.model) is not None:
+    if owner.data and owner.accountant is not None:
         raise GameError(f"player {owner.name}: {NOT_PRIVATE}")
-    rule = CrossValidation(settings, owner.spec, owner.model)
+    rule = CrossValidation(settings, owner.spec, owner.model_as_is)
     if owner.spec.neighbour_limit:  # the lambda hides the state, which is saved with the weighting
         owner.exchanger.speaker.peers.use_sampler(lambda context: rule.choose(context))
     return rule
@@ -41,4 +40,6 @@ def _learned(settings: LearnedWeights, owner: Participant) -> CrossValidation:
 
 def _applied(rule: Any, owner: Participant, *, shared: bool) -> Weighting:
     plugin = Plugin("weighting rule", rule, shared=shared)
-    return RuleWeighting(plugin, owner.name, partial(getattr, owner, "moves"), owner.data, owner.model, owner.key)
+    moves, model = (partial(getattr, owner, name) for name in ("moves", "model"))
+    has_budget = owner.accountant is not None
+    return RuleWeighting(plugin, owner.name, moves, owner.data, model, owner.key, has_budget=has_budget)

@@ -20,7 +20,7 @@ import numpy as np
 from ...games import Batch
 from ..deferred_calls import flush
 from ..mailbox import Received
-from ..models.protocol import GenerativeModel, State, accountant_of
+from ..models.protocol import GenerativeModel, State
 from ..plugins import Plugin, is_number
 from ..streams import stream
 
@@ -46,8 +46,9 @@ class WeightContext:
     alpha: Mapping[Hashable, float]
     messages: Mapping[Hashable, Sequence[Received]]
     _data: Sequence[Batch] = field(default=(), repr=False)
-    _model: GenerativeModel | None = field(default=None, repr=False)
+    _model: Callable[[], GenerativeModel | None] = field(default=lambda: None, repr=False)
     _key: tuple[int, int] = field(default=(0, 0), repr=False)
+    _has_budget: bool = field(default=False, repr=False)
     _rejected: dict[tuple[Hashable, int], bool] = field(default_factory=dict, repr=False)
 
     @property
@@ -66,15 +67,16 @@ class WeightContext:
             PermissionError: the player has a privacy budget. The budget would not cover weights that depend on its
                 rows.
         """
-        if accountant_of(self._model) is not None:
+        if self._has_budget:
             raise PermissionError("the player has a privacy budget, so its weights must not depend on its private rows")
         return self._data
 
     @property
     def model(self) -> Any:
         """The player's model after its last move. The rule must not change it."""
-        flush(self._model)
-        return self._model
+        model = self._model()
+        flush(model)
+        return model
 
     @cached_property
     def rng(self) -> np.random.Generator:
@@ -154,8 +156,9 @@ class RuleWeighting:
         player: the name of the player.
         moves: a function that returns the number of moves that the player has made.
         data: the player's private rows.
-        model: the player's model.
+        model: a function that returns the player's model.
         key: the seed of the run, and the position of the player in the graph.
+        has_budget: whether a privacy budget protects the rows.
     """
 
     def __init__(
@@ -164,11 +167,14 @@ class RuleWeighting:
         player: Hashable,
         moves: Callable[[], int],
         data: Sequence[Batch],
-        model: GenerativeModel | None = None,
+        model: Callable[[], GenerativeModel | None] = lambda: None,
         key: tuple[int, int] = (0, 0),
+        *,
+        has_budget: bool = False,
     ) -> None:
         self._rule, self._player, self._moves = rule, player, moves
         self._data, self._model, self._key = data, model, key
+        self._has_budget = has_budget
         self.shares: dict[Hashable, float] = {}
 
     def weigh(self, weights: Weights, *, commit: bool) -> Weights:
@@ -180,7 +186,9 @@ class RuleWeighting:
         move = self._moves() + 1
         alpha = {sender: weight for sender, (weight, _) in weights.heard.items()}
         held = {sender: tuple(received) for sender, (_, received) in weights.heard.items()}
-        context = WeightContext(self._player, move, weights.own, alpha, dict(held), self._data, self._model, self._key)
+        context = WeightContext(
+            self._player, move, weights.own, alpha, dict(held), self._data, self._model, self._key, self._has_budget
+        )
         rule = self._rule if commit else copy.deepcopy(self._rule)
         own, chosen = self._validated(rule.call(self._player, move, context), move)
 

@@ -13,7 +13,7 @@ REPEATABLE_NOISE = (
     "for real data leave out privacy.secret=false, or the seed of a Privacy."
 )
 
-FAITHFUL = "The generators have the option faithful, so they do not hide their rows; use it only for public data."
+FAITHFUL = "The rows are declared public, so the generators do not hide them; set model.release for private data."
 
 
 def privacy_caveats(game: Game) -> tuple[str, ...]:
@@ -28,7 +28,7 @@ def privacy_caveats(game: Game) -> tuple[str, ...]:
             if not spec.private.secret:
                 sentences.append(REPEATABLE_NOISE)
             sentences += spec.private.exclusions or inferred_columns(spec.columns)
-            if spec.traits is not None:
+            if spec.traits is not None and not spec.is_measured:
                 sentences += _of_model(spec.traits)
             if spec.personal is not None:
                 sentences.append(

@@ -9,7 +9,7 @@ from ..errors import GameError
 from ..families.base import Array
 from ..game import Game, message_rows, specs_of
 from ..gossip import heard_by
-from ..model_hooks import ExpectsMessageNoise, implements
+from ..model_hooks import HasDependentRows, implements
 from ..player_spec import PlayerSpec
 from .choice import feature_map_of, needs_embedding, why_not_embedded
 from .features import FEATURES, FeatureMap
@@ -71,13 +71,15 @@ def mean_features(spec: PlayerSpec, features: FeatureMap) -> Array:
 
 
 def _model_factor(game: Game, player: Hashable) -> float:
-    """Returns the variance of a player's messages relative to independent rows, as far as its model declares it."""
+    """Returns the variance of a player's messages relative to independent rows, as far as it is known before play."""
     spec = game.specs[player]
-    if spec.model is None or spec.traits is None or not implements(spec.traits.model_class, ExpectsMessageNoise):
+    if spec.passes_on:  # Rows are drawn without replacement, and the rows of one class come from few senders.
+        _, weights = heard_by(game.graph, player, spec.gossip)
+        factor = 1 - float(sum(weight**2 for weight in weights.values()))
+        return factor / 2 if spec.balanced else factor
+    if spec.model is None or spec.traits is None or not implements(spec.traits.model_class, HasDependentRows):
         return 1.0
-    _, weights = heard_by(game.graph, player, spec.gossip)
-    concentration = sum(weight**2 for weight in weights.values())
-    return float(spec.model()._expected_variance(concentration, balanced=spec.balanced))
+    return float(spec.model().variance_of_mean(spec.samples, by_class=spec.balanced) or 1.0)
 
 
 def _balancing_factors(game: Game) -> Array:

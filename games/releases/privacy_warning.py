@@ -17,18 +17,21 @@ def warn_of_privacy(specs: Mapping[Any, PlayerSpec]) -> None:
     checked for clipping.
     """
     private = {player: spec for player, spec in specs.items() if spec.private is not None}
-    for message in (*_too_few_rows(private), *_clipping(private)):
+    needed = {player: _rows_needed(spec) for player, spec in private.items()}
+    for message in filter(None, (too_few_rows(private, needed), *_clipping(private))):
         warn_caller(message, PrivacyWarning)
 
 
-def _too_few_rows(specs: Mapping[Hashable, PlayerSpec]) -> Iterator[str]:
-    few = {player: needed for player, spec in specs.items() if spec.rows < (needed := _rows_needed(spec))}
-    if few:
-        who = f"player {next(iter(few))}" if len(few) == 1 else f"{len(few):,} players"
-        yield (
-            f"privacy noise exceeds the signal of {who} with fewer than {max(few.values()):,} rows, whose messages "
-            "then mislead others; add rows, leave such players out, or raise privacy.epsilon"
-        )
+def too_few_rows(specs: Mapping[Any, PlayerSpec], needed: Mapping[Any, int]) -> str | None:
+    """Returns the warning for the players that have fewer rows than they need, or None if there are none."""
+    few = {player: rows for player, rows in needed.items() if specs[player].rows < rows}
+    if not few:
+        return None
+    who = f"player {next(iter(few))}" if len(few) == 1 else f"{len(few):,} players"
+    return (
+        f"privacy noise exceeds the signal of {who} with fewer than {max(few.values()):,} rows, whose messages then "
+        "mislead others; add rows, leave such players out, or raise privacy.epsilon"
+    )
 
 
 def _rows_needed(spec: PlayerSpec) -> int:

@@ -17,6 +17,13 @@ def require_private(specs: Mapping[Any, PlayerSpec]) -> None:
     seeds: dict[int, Hashable] = {}
     for player, spec in specs.items():
         privacy = spec.private
+        if spec.passes_on and privacy is not None and not spec.is_measured:
+            raise PrivacyError(
+                f"the model of player {player} spends its budget itself, so the player has no released rows to pass "
+                "on; set model.sender=generate"
+            )
+        if privacy is None and spec.release == "budget" and spec.rows and not spec.commons:
+            raise PrivacyError(f"player {player} has the release 'budget', but no budget; give privacy.epsilon")
         if privacy is None:
             continue
         if privacy.delta * spec.rows >= 1:
@@ -37,7 +44,8 @@ def require_private(specs: Mapping[Any, PlayerSpec]) -> None:
         with naming_player(player, PrivacyError):
             traits = spec.traits
         if traits is not None:
-            _require_accounting(player, traits, privacy)
+            if not spec.is_measured:
+                _require_accounting(player, traits, privacy)
             continue
         if privacy.noise is not None:
             raise PrivacyError(
@@ -66,7 +74,7 @@ def _require_accounting(player: Hashable, traits: ModelTraits, privacy: Privacy)
     if own is None:
         raise PrivacyError(
             f"player {player} has a privacy budget, but its model {traits.name} learns without one; make it with "
-            "the budget, take an exponential family or a model with an `accountant`, or leave privacy out"
+            "the budget, or leave privacy out"
         )
     if (own.epsilon, own.delta) != (privacy.epsilon, privacy.delta):
         raise PrivacyError(

@@ -48,8 +48,8 @@ def without_rows(spec: PlayerSpec) -> PlayerSpec:
         variables=(spec.variables,) if secret else row_spaces(spec),  # the pattern of missing values is private too
         labelled=_labelled_rows(spec),
     )
-    release = None if spec.release is None else Release(spec.release.value)  # the original refers to the rows
-    return replace(lean, summary=summary, release=release)
+    release = None if spec.kept_release is None else Release(spec.kept_release.value)  # the original refers to the rows
+    return replace(lean, summary=summary, kept_release=release)
 
 
 def with_release(spec: PlayerSpec, value: Any) -> PlayerSpec:
@@ -57,7 +57,7 @@ def with_release(spec: PlayerSpec, value: Any) -> PlayerSpec:
     summary = spec.summary
     if summary is not None and spec.family is not None:
         summary = replace(summary, statistics=value)
-    return replace(spec, summary=summary, release=Release(value))
+    return replace(spec, summary=summary, kept_release=Release(value))
 
 
 def _labelled_rows(spec: PlayerSpec) -> LabelledRows | None:

@@ -7,7 +7,6 @@ from typing import Any
 import numpy as np
 from scipy.special import ndtr
 
-from ...agents.models.describing.description import describe_player
 from ...games import Game, PlayerSpec
 from ...games.game import site_of
 from ...games.privacy import noise_multiplier
@@ -360,7 +359,7 @@ def auc_bound(spec: PlayerSpec) -> float | None:
         return None
     if spec.groups is not None and design_effect([*spec.groups.training, *spec.groups.held_out]) > 1:
         return None
-    if spec.model is not None and not describe_player(spec).gaussian_release:
+    if spec.model is not None and not spec.is_measured:
         return None
     budget = budget.whole or budget
     return float(ndtr(1 / noise_multiplier(budget.epsilon, budget.delta)))

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import Field, dataclass, field, fields, replace
 from typing import TYPE_CHECKING, Any, ClassVar, Self
 
-from ...agents.releases import releases_of
+from ...agents.releases.secret import releases_of
 from ...games import FleetGame, Game
 from ...games.fleet.prediction import FleetSchedule
 from ...games.phases import Phases

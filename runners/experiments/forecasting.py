@@ -18,8 +18,8 @@ from ...games.embedding.before_play import (
 from ...games.embedding.choice import has_readable_rows, needs_embedding, uncompared_variables
 from ...games.embedding.features import FeatureMap
 from ...games.families.base import Array
-from ...games.model_hooks import MayStartAnew, implements, is_short_move
-from ...games.model_traits import ModelFactory
+from ...games.model_hooks import is_short_move
+from ...games.model_traits import ModelFactory, tags_of
 from ...topology.graph import first_names
 from ..convergence.forecast.expected_run import ExpectedRun
 from ..convergence.forecast.simulating import NoForecastError, expected_run
@@ -144,7 +144,7 @@ def _may_train_gradually(spec: PlayerSpec) -> bool:
     if spec.traits is None or describe_player(spec).learns_in_one_move:
         return False
     model_class = spec.traits.model_class
-    if implements(model_class, MayStartAnew) and model_class._starts_anew:
+    if tags_of(model_class).anew:
         return False
     if not isinstance(spec.model, ModelFactory) or issubclass(model_class, GeneratorWithClassifier):
         return True  # The factory of a pair describes only its generator.

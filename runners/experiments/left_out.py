@@ -26,6 +26,7 @@ _KEYS = (
     "gossip.balanced",
     "gossip.encoding",
     "model.kind",
+    "model.sender",
     "model.personal.kind",
     "play.measurements",
     "model.personal.curve",

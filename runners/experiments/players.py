@@ -13,6 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...agents.models.protocol import UnsuitableDataError
+from ...agents.releases.choice import modality_of
 from ...games import Batch, Dataset, Exchange, PlayerSpec, Privacy, Space
 from ...games.adversaries import ByJudge
 from ...games.data.partition.parts import Part
@@ -39,6 +40,7 @@ from .sections.data.family_rows import FamilyShard, family_shards, synthetic_sha
 from .sections.data.loading import as_experiment_errors, prepared_data, require_no_findings, rows_to_deal
 from .sections.data.players import names_in
 from .sections.model.black_boxes import black_box, judge_of
+from .sections.model.bounds import public_bounds
 from .sections.model.entries import ENTRY_KEYS, generator_of, with_loaded_functions, with_own_messages
 from .sections.model.kinds import find_kind
 from .sections.model.personal import personal_sections, with_personal
@@ -187,6 +189,8 @@ def with_behaviour(
             spec,
             start="reference" if experiment.model.start == "reference" else "data",
             samples=experiment.play.samples,
+            release=experiment.model.release,
+            sender=experiment.model.sender,
             gossip=gossip,
             rule=experiment.alpha.rule,
             metrics=experiment.play.metrics,
@@ -276,6 +280,8 @@ def _black_box_specs(
         data = list(distilled(experiment, players, datasets, data, model_factories))
     if experiment.data.pool:
         data = list(pooled_rows(spaces, data))
+    entries = names_in(experiment, players).by_player(experiment.model.players, "model.players")
+    budgets = budgets_of(experiment, players) if with_budget else {}
     return {
         players[k]: PlayerSpec(
             model=model,
@@ -284,6 +290,8 @@ def _black_box_specs(
             holdout_with_gaps=with_gaps[k],
             class_shares=share,
             label=part.dataset.label,
+            target=part.dataset.target,
+            bounds=_bounds(experiment, entries.get(players[k], {}), budgets.get(players[k]), datasets[k], model),
             columns=part.shard.columns,
             encoders=part.dataset.encoders,
             owner=part.shard.owner,
@@ -291,6 +299,23 @@ def _black_box_specs(
         )
         for (k, part), model, own, (_, holdout), share in zip(parts.items(), factories, data, rows, shares, strict=True)
     }
+
+
+def _bounds(
+    experiment: Experiment, entry: Mapping[str, Any], budget: Privacy | None, dataset: Dataset, model: ModelFactory
+) -> Any:
+    """Returns the `PlayerSpec.bounds` of a player with this entry in `model.players`."""
+    kind, options = generator_of(experiment.model, entry)
+    if budget is None:
+        return {}
+    given = {} if find_kind(kind, options).takes("bounds") else options.get("bounds") or {}
+    if modality_of(PlayerSpec(model=model, label=dataset.label)) != "arrays":
+        if given:
+            raise ExperimentError("the option bounds applies to arrays; declare those of a table in data.schema")
+        return {}
+    if not isinstance(given, Mapping):  # The release refuses them.
+        return given
+    return public_bounds(dataset, model.traits.space, given, clipped=budget.clip is not None)
 
 
 def _class_shares(parts: Sequence[Part], *, pooled: bool) -> list[NDArray[np.float64] | None]:

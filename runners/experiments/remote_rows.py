@@ -10,7 +10,7 @@ from collections.abc import Callable, Hashable
 from functools import lru_cache, partial
 from threading import Lock
 
-from ...agents.releases import release_of
+from ...agents.releases.secret import kept_release
 from ...games import PlayerSpec
 from ...games.data.sources.task import declared_task
 from ...games.data.spec import Task
@@ -163,8 +163,8 @@ def forget_specs() -> None:
 def _summary(spec: PlayerSpec, draws: bool) -> PlayerSpec:
     """Returns a specification without its rows. Secret noise is drawn here, so only the release reaches the driver."""
     if draws:
-        release_of(spec)
-    elif spec.release is not None and spec.family is not None:
+        kept_release(spec)
+    elif spec.kept_release is not None and spec.family is not None:
         # A summary needs statistics. The reference stands in for them until the driver has the release.
         spec = with_release(spec, spec.family.reference)
     return without_rows(spec)

@@ -3,7 +3,7 @@
 import warnings
 from collections.abc import Iterator
 
-from ...agents.models.wrapping.on_release import trains_on_release
+from ...agents.models.describing.description import trains_on_release
 from ...games import Game
 from ...games.data.sets.registry import DECLARABLE
 from ...games.personal import Personal

@@ -10,9 +10,8 @@ from numbers import Real
 from typing import Any, Self, cast, final
 
 from ...agents import GenerativeModel
-from ...agents.models.checkpoints import restore
-from ...agents.parts import model_of
-from ...agents.releases import draws_secret_noise_in_play
+from ...agents.player import restored_model
+from ...agents.releases.secret import draws_secret_noise_in_play
 from ...games import Game, Rows
 from ...games.game import title_of, titles_of
 from ...games.model_hooks import users_model
@@ -33,7 +32,7 @@ from ..experiments.prepare import Prepared, prepare
 from ..experiments.present_gpus import on_present_gpus
 from ..experiments.sections.player_names import node_named
 from ..running import Planned, finished, open_run, play_experiment
-from ..runs.continuing import require_same_rules, require_same_run, require_same_texts
+from ..runs.continuing import require_current_run, require_same_run
 from ..runs.frames import RECORD_FRAMES, record_frame
 from ..runs.provenance import ASSUMPTIONS, Request, requests_in
 from ..runs.recording.message_log import logged_moves, messages_frame, used_messages
@@ -231,7 +230,7 @@ class LiveGame:
         require_whole(rows=rows)
         player = self._player(site)
         game = self._game
-        stored = players_of(game, [None] * len(game.players))[game.players.index(player)]
+        stored = players_of(game, [None] * len(game.players), self.experiment.seed)[game.players.index(player)]
         batch = replace(stored, state=self._model(player).state()).generate(rows, seed)
         return game.specs[player].codebook.rows(batch)
 
@@ -286,10 +285,9 @@ class LiveGame:
         return players[node]
 
     def _model(self, player: Hashable) -> GenerativeModel:
-        spec = self._game.specs[player]
-        model = model_of(spec)
-        restore(model, detached(self._pause().player_state(player)["model"]), spec.parts)
-        return model
+        game = self._game
+        state = detached(self._pause().player_state(player))
+        return restored_model(game.specs[player], state, seed=self.experiment.seed, index=game.players.index(player))
 
     def _pause(self) -> Pause:
         """Returns where the game waits. A game that has not begun first trains each player on its own rows."""
@@ -335,7 +333,7 @@ def continued(run: Run, settings: Settings, *, progress: bool) -> LiveGame:
     Of the `settings`, only the address of a cluster applies, which the user must confirm.
     """
     address = [one for one in overrides_of(settings) if setting_key(one) == "cluster.address"]
-    require_same_rules(run, resumes=True)
+    require_current_run(run)
     with accepting_side_effects() as identified:
         experiment = load_stored(run.folder, ["observe={}", *address], to_play=True)  # Trackers stay behind.
         code = code_identities(experiment)
@@ -345,7 +343,6 @@ def continued(run: Run, settings: Settings, *, progress: bool) -> LiveGame:
         ready = prepare(experiment)
     require_forkable(ready)
     require_same_run(run, ready)
-    require_same_texts(run, ready.preprocessors)
     with optional_display(wanted=False) as display:
         for note in notes:
             display.say(note, warning=True)

@@ -84,7 +84,7 @@ def leak_notes(experiment: Experiment, game: Game) -> list[str]:
 
 def _is_exposed(game: Game, player: Hashable) -> bool:
     spec = game.specs[player]
-    if spec.private is not None or spec.commons or spec._faithful is False:
+    if spec.commons or spec.release_kind in ("protected", "budget"):
         return False
     has_few_rows = 0 < spec.rows < FEWEST_ROWS_PER_VALUE * _sent_values(game, player)
     return has_few_rows and game._has_receiver(player)

@@ -15,7 +15,7 @@ import pyarrow as pa
 from ...agents.garbage import release_freed_memory
 from ...agents.metrics.finishing import Finishing
 from ...agents.packing.saved_rows import sharing_rows
-from ...agents.releases import draws_secret_noise_in_play
+from ...agents.releases.secret import draws_secret_noise_in_play
 from ...games import Game
 from ...games.privacy import PrivacyError
 from ...topology._support.phrases import error_text
@@ -49,7 +49,7 @@ from ..storage.directory import write_consent, write_format, write_note
 from ..storage.growing_table import RecordsError, Tables, read_table
 from ..storage.model_files import HeldState, store_model
 from ..storage.paths import RunPath
-from .continuing import require_same_run, require_same_texts, require_whole_state
+from .continuing import require_same_run, require_whole_state
 from .creation import record_input_files
 from .directory import MODELS, PERSONAL_MODELS
 from .driver_scores import keep_held_out_accuracies
@@ -174,7 +174,6 @@ class Session:
             RunDirectoryError: the players have other rows than before.
         """
         require_same_run(self.run, self.ready)
-        require_same_texts(self.run, self.ready.preprocessors)
         if changed is not None and self.run.ended:
             require_whole_state(self.run)
         folder = self.run.folder
@@ -527,7 +526,7 @@ class Session:
         if last is None or self._experiment.data.where != "driver":  # Remote models may hold private rows.
             return
         with self._optional.attempt("no rows can be generated from the models of this run"):
-            keep_models(self.run.folder, self._game, last)
+            keep_models(self.run.folder, self._game, last, self._experiment.seed)
         with self._optional.attempt("the personal models of this run cannot be loaded"):
             keep_personal(self.run.folder, self._game, last)
         with self._optional.attempt("the accuracy on held-out rows is missing"):

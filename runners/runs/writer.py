@@ -11,7 +11,7 @@ from typing import Any, final
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from ...agents.releases import releases_of
+from ...agents.releases.secret import releases_of
 from ...games import FleetGame, Game, Prediction
 from ...games.data.preprocessing.preprocessor import Preprocessor
 from ...games.data.preprocessing.stored import as_json

@@ -23,10 +23,10 @@ from ...agents.metrics.scoring.comparison import (
 from ...agents.metrics.scoring.own_population import WithOwnPrior, class_counts
 from ...agents.metrics.scoring.pooled_rows import pooled_held_out
 from ...agents.metrics.scoring.scores import most_densities, score_model, visible_rows, visible_variables
+from ...agents.models.describing.description import trains_on_release
 from ...agents.models.ensemble.model import Ensemble
 from ...agents.models.exponential_family import ExponentialFamilyModel
 from ...agents.models.protocol import Array, GenerativeModel, HasByteDensity, Request, own_sources
-from ...agents.models.wrapping.on_release import trains_on_release
 from ...agents.personal.rows import equalises_classes
 from ...agents.personal.training import train_personal
 from ...games import Batch, Game, PlayerSpec

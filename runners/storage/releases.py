@@ -26,7 +26,7 @@ def read_releases(folder: RunPath, specs: Mapping[Hashable, PlayerSpec]) -> dict
     Raises:
         PrivacyError: the file is missing or damaged, or has no release for a player's budget and number of rows.
     """
-    secret = {player: spec for player, spec in specs.items() if spec.release is not None}
+    secret = {player: spec for player, spec in specs.items() if spec.kept_release is not None}
     if not secret:
         return {}
     file = folder / RELEASES

@@ -11,8 +11,6 @@ Kind = Literal[
     "discarded",  # Data was lost in reading, although no setting asks for that. The note is also a finding.
     "guess",  # Texts were read as missing values, similar spellings were kept apart, or a century was chosen.
     "left out",  # A column is not modelled, for a reason that the note gives.
-    "normalised",  # Texts were changed to their normal form.
-    "not selected",  # The settings exclude a column.
     "not standardised",
     "pixel advice",  # An array of counts may hold pixels.
     "task",  # The note names the task, classification or regression.
@@ -34,7 +32,6 @@ Kind = Literal[
     "commons",
     "failed",  # The personal model failed.
     "failed alone",  # The personal model failed when it was trained alone.
-    "generator instead",  # The generator is scored in place of the personal model.
     "no labels",  # No training row has the label.
     "no scores",  # The generator has neither a density nor classes.
     # Privacy

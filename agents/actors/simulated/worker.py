@@ -184,7 +184,7 @@ class Worker:
                 if isinstance(queued.step, ViewStep):
                     self._waiting_views.append(queued)
                 elif isinstance(queued.step, MoveStep | AnswerStep) and not _is_light(player):
-                    self._waiting_moves.add(queued, None if player.trains_network else kind_of(player.model))
+                    self._waiting_moves.add(queued, None if player.trains_network else kind_of(player.model_as_is))
                 elif (sent := self._compute(queued)) is not None:
                     batch.append(sent)
         return batch

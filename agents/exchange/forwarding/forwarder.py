@@ -26,8 +26,8 @@ from ..contents import array_speaker, require_accepted, supplying
 from ..interface import Exchanger, Participant
 from ..plan import ExchangePlan
 from ..poisoning import training_rows
-from ..rows.best_response import train_if_enough_rows
 from ..rows.mixture import mixture_sources
+from ..rows.stages import train
 from .parts import parts_of, read_part
 
 _SPARE_BYTES = 2**26
@@ -136,8 +136,7 @@ def _fit(player: Participant, number: int, sources: list[Source]) -> bool:
     """Fits the generator, and returns whether there were enough rows."""
     if not sources:
         return False
-    request = Request(player.name, number, player.model, "learn", sources, player.streams["learn"], player.threads)
-    is_fitted = train_if_enough_rows(request, player.mailbox)
+    is_fitted = train(player, number, sources)
     flush(player.model)
     return is_fitted
 
@@ -163,6 +162,8 @@ class OwnGenerator:
         player = self.player
         rng = player.streams["generate"]
         request = Request(player.name, self.move, player.model, "generate", len(labels), rng, player.threads)
+        if player.withholding is not None:
+            request.screen = partial(player.withholding.in_place, label=self.label)
         if self.label is None:
             return cast("Batch", request.answer())
         return generate_classes(request, self.label, labels)

@@ -43,7 +43,7 @@ class LocalModel:
         if plan.extents is not None and implements(player.model, SharesScale):
             player.model._share_scale(plan.extents)
         if plan.network is None:
-            self.learner = ModelLearner(player.model, plan.settings, sources)
+            self.learner = ModelLearner(player.model, plan.settings, player.release.applied(sources))
             return
         self.network = _network(player.spec, plan.network, seed=player.key[0])
         labelled = self.network.inputs.labelled(sources)

@@ -1,32 +1,28 @@
-"""The move of the game: fit the model to the private and the received rows, then send rows that it generates."""
+"""The move of the game: respond to the private and the received rows, and then send rows of that response."""
 
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Hashable, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import Any, final
+from typing import final
 
 from ....games import Batch, Space
 from ....games.messages.encoding import Encoding, message_bytes
 from ....games.messages.stratified import Stratified
 from ....topology._support.values.mappings import without
-from ...balancing import generate_balanced, weight_bytes
-from ...deferred_calls import call_model, flush
+from ...balancing import weight_bytes
+from ...deferred_calls import flush
 from ...forecast import Forecast
 from ...mailbox import Mailbox, Received
 from ...messages import Message
-from ...models.protocol import ModelError, Request, Source, State, TooFewRowsError, contributing, kind_of
+from ...models.protocol import ModelError, Source, State, contributing
 from ...sender import Generate, Generated, Move, Speaker
+from ...sending.withholding import SILENCED
 from ...streams import stream
 from ..interface import Exchanger, Participant, ReceivedRows
 from .functions import MessageFunction
 from .mixture import training_mixture
 from .private_rows import PRIVATE_ROWS
-
-SKIPPED_FITS = "skipped_fits"
-"""The count of a player's fits that had too few rows. Like all counts, it reaches checkpoints and the driver."""
-
-LATER_FITS = "later_fits"
-"""The count of a player's successful fits after a skipped one."""
+from .stages import message_rows, train, unsent_rows
 
 
 @final
@@ -42,7 +38,7 @@ class BestResponse(Exchanger):
     sends_rows = True
 
     def __init__(self, player: Participant) -> None:
-        self.speaker = Speaker(player.name, player.model.space, player.spec, player.mailbox, player.streams)
+        self.speaker = Speaker(player.name, player.model_as_is.space, player.spec, player.mailbox, player.streams)
         gossip = player.spec.gossip
         self._functions: dict[str, MessageFunction] = {}
         if gossip.send is not None and player.spec.conduct is None:  # An attack decides itself what is sent.
@@ -60,12 +56,11 @@ class BestResponse(Exchanger):
         sources = player.private_sources(1.0) if private_only else training_mixture(player, self, commit=True)
         if not sources:
             return False
-        rng = player.streams["learn"]
-        request = Request(player.name, number, player.model, "learn", [*sources], rng, player.threads)
-        if not train_if_enough_rows(request, player.mailbox):
+        is_streamed = not private_only and player.spec.stream is not None
+        if not train(player, number, sources, streamed_in=number if is_streamed else None):
             return False
         if player.awaited:
-            player.awaited = _unseen(player.awaited, sources)
+            player.awaited = _unseen(player.awaited, player.release.applied(sources))
         return True
 
     def publish(self, player: Participant, number: int) -> Move:
@@ -76,7 +71,8 @@ class BestResponse(Exchanger):
         player.embedder.rows_were_changed = False
         move = self.speaker.publish(number, player.neighbours, self._generator(player, sent))
         unsent = partial(self._generate_unsent, player, number)
-        player.embedder.update(number, sent if player.spec.conduct is None else (), unsent)
+        pool = None if player.passing_on is None else player.passing_on.pool
+        player.embedder.update(number, sent if player.spec.conduct is None else (), unsent, pool)
         return move
 
     def answer(self, player: Participant, asker: Hashable) -> Message | None:
@@ -100,7 +96,7 @@ class BestResponse(Exchanger):
 
     def _kept(self, player: Participant, commit: bool, sender: Hashable, message: Received) -> Received:
         if (verifier := player.spec.verifier) is not None:
-            flush(player.model)  # The verifier may use the model.
+            flush(player.model_as_is)  # The verifier may use the model.
             try:
                 with player.spec.codebook.applied():
                     message = message.select(verifier.passes(message.batch, player.model, message.weights))
@@ -113,10 +109,10 @@ class BestResponse(Exchanger):
     def forecast(self, player: Participant) -> Forecast:
         """Returns the receivers and sizes of all later messages, as soon as the model can generate rows."""
         work = self.next_work(player)
-        if self._generator(player) is None:
+        if self._generator(player) is None or SILENCED in player.mailbox.counts:
             return Forecast(work)
         spec = player.spec
-        weights = weight_bytes(player.model) if spec.balanced else 0
+        weights = weight_bytes(player.model_as_is) if spec.balanced else 0
         size_of = partial(_message_size, spec.samples, spec.gossip.encoding, weights)
         return replace(self.speaker.forecast(player.neighbours, work, size_of), answers=True)
 
@@ -149,9 +145,9 @@ class BestResponse(Exchanger):
         is_honest = player.spec.conduct is None
         rounding = self.speaker.rounding if is_honest else None  # The output of an attack is rounded instead.
         if self._send is None:
-            rows, weights = _rows(player, rng, rounding, n)
+            rows, weights = message_rows(player, rng, rounding, n)
         else:
-            generate = partial(_rows, player, rng, None)
+            generate = partial(message_rows, player, rng, None)
             rows, weights = self._send.sent(player, generate(n), generate, number=self.speaker.sequence, commit=True)
             if rows and rounding is not None:
                 rows = rounding(rows)
@@ -161,30 +157,15 @@ class BestResponse(Exchanger):
 
     def _generate_unsent(self, player: Participant, move: int, draw: int) -> Generated:
         """Generates rows like those of a message. They are the model's own if the function `send` returns none."""
-        generate = _unsent_rows(player, move, draw, balanced=player.spec.balanced and not player.awaited)
+        rng = stream(*player.key, "measure", move, draw)  # With a stream of their own, these rows change no message.
+        if player.spec.stratified:
+            rng = Stratified(rng)
+        generate = partial(unsent_rows, player, rng, balanced=player.spec.balanced and not player.awaited)
         generated = generate(player.spec.samples)
         if self._send is None:
             return generated
         changed = self._send.sent(player, generated, generate, number=draw, commit=False)
         return changed if changed[0] else generated
-
-
-def _rows(player: Participant, rng: Any, rounding: Callable[[Batch], Batch] | None, n: int) -> Generated:
-    request = Request(player.name, player.moves, player.model, "generate", n, rng, player.threads, rounding, True)
-    return generate_balanced(request, may_defer=True) if player.spec.balanced else (call_model(request), None)
-
-
-def _unsent_rows(player: Participant, move: int, draw: int, *, balanced: bool) -> Generate:
-    """Returns a function that generates rows at once, from a stream of their own, so that they change no message."""
-    rng = stream(*player.key, "measure", move, draw)
-    if player.spec.stratified:
-        rng = Stratified(rng)
-
-    def generate(n: int) -> Generated:
-        request = Request(player.name, move, player.model, "generate", n, rng, for_message=True)
-        return generate_balanced(request) if balanced else (request.answer(), None)
-
-    return generate
 
 
 def _message_size(rows: int, encoding: Encoding, weights: int, space: Space) -> int | None:
@@ -197,32 +178,3 @@ def _unseen(variables: Sequence[str], sources: Sequence[Source]) -> tuple[str, .
     """Returns those of the variables on which the sources do not train a model."""
     seen = {name for source in contributing(sources) for name in source.batch.space.names}
     return tuple(name for name in variables if name not in seen)
-
-
-def train_if_enough_rows(request: Request, mailbox: Mailbox) -> bool:
-    """Calls `learn`, and returns whether the model is trained by it.
-
-    If the first fit of a player has too few rows, this fit and any later one with too few rows are skipped. These calls
-    are not deferred, because their result decides whether the player sends a message.
-
-    Raises:
-        ModelError: the model failed for another reason.
-    """
-    is_small = SKIPPED_FITS in mailbox.counts
-    may_be_small = request.move == 0 and kind_of(request.model) is None
-    if not is_small and not may_be_small:
-        call_model(request)
-        return True
-    flush(request.model)
-    for source in request.what:
-        source.batch.made()  # The failure of a sender must not be attributed to this player.
-    try:
-        request.answer()
-    except ModelError as error:
-        if not isinstance(error.__cause__, TooFewRowsError):
-            raise
-        mailbox.count(SKIPPED_FITS)
-        return False
-    if is_small:
-        mailbox.count(LATER_FITS)
-    return True

@@ -76,17 +76,12 @@ class MessageFunction:
 
     def _result(self, player: Participant, context: MessageContext, commit: bool) -> Generated:
         """Gives the context what the player may show of itself, calls the function, and validates its result."""
-        model: Any = player.model
-        flush(model)
+        flush(player.model_as_is)
         named, weights = context.rows, context._weights
         given = named.batch
         if player.spec.private is None:
             context._private = [named._codebook.rows(part) for part in marked(player.data)]
-        else:
-            model = SimpleNamespace(
-                **{key: getattr(model, key) for key in _WITHOUT_PRIVATE_ROWS if hasattr(model, key)}
-            )
-        context.model = _NamedModel(model, named._codebook)
+        context.model = _NamedModel(partial(_shown_model, player), named._codebook)
         plugin = self.plugin if commit else Plugin(f"function gossip.{self._key}", self.plugin.function)
         with seeded_globals(draw_seed(context.rng)):
             result = plugin.call(context.player, context.move, context)
@@ -116,14 +111,14 @@ class MessageFunction:
 
 @final
 class _NamedModel:
-    """A model whose methods take `Rows` or frames in place of batches, and return `Rows`."""
+    """A model whose methods take `Rows` or frames in place of batches, and return `Rows`. It is read on demand."""
 
-    def __init__(self, model: Any, codebook: Codebook) -> None:
+    def __init__(self, model: Callable[[], Any], codebook: Codebook) -> None:
         self._model = model
         self._codebook = codebook
 
     def __getattr__(self, name: str) -> Any:
-        member = getattr(object.__getattribute__(self, "_model"), name)  # A copy has no attributes at first.
+        member = getattr(object.__getattribute__(self, "_model")(), name)  # A copy has no attributes at first.
         return partial(self._call, member) if ismethod(member) else member
 
     def _call(self, method: Callable[..., Any], /, *arguments: Any, **options: Any) -> Any:
@@ -132,8 +127,15 @@ class _NamedModel:
 
     def _batch(self, value: Any) -> Any:
         if is_frame(value):
-            value = self._codebook.rows(self._model.space.empty()).from_frame(value)
+            value = self._codebook.rows(self._model().space.empty()).from_frame(value)
         return value.batch if isinstance(value, Rows) else value
+
+
+def _shown_model(player: Participant) -> Any:
+    model = player.model
+    if player.spec.private is None:
+        return model
+    return SimpleNamespace(**{key: getattr(model, key) for key in _WITHOUT_PRIVATE_ROWS if hasattr(model, key)})
 
 
 def _name(player: Participant, node: Hashable) -> Hashable:

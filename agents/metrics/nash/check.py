@@ -6,7 +6,6 @@ from functools import partial
 import numpy as np
 
 from ....games import Batch
-from ....games.model_hooks import DelegatesRelease, implements
 from ....games.specs.task import numeric_target
 from ....games.variables.variable import is_text
 from ....topology._support.phrases import error_text, first_names
@@ -46,7 +45,9 @@ def prepare_check(player: Player) -> Procedure[NashCheck] | NashCheck | None:
     The result is the procedure of that comparison, or the reason for which there is none.
     It is None for an attacker, for a shared pool, and for an exponential family, whose best response is exact.
     """
-    spec, model = player.spec, player.model
+    spec = player.spec
+    sender = player.passing_on
+    model = player.model_as_is if sender is None or sender.pool is None else sender
     if not player.ready or spec.conduct is not None or spec.commons or mean_parameters(player) is not None:
         return None
     label = spec.label or numeric_target(spec)
@@ -56,17 +57,17 @@ def prepare_check(player: Player) -> Procedure[NashCheck] | NashCheck | None:
     count = min(ROWS, affordable)
     if left_out and not any(v.gap_of is None and v.name not in (label, *left_out) for v in model.space):
         return NashCheck(omission=omission)
-    if spec.private is not None and not implements(model, DelegatesRelease):
+    if spec.private is not None and not spec.is_measured:
         return NashCheck(omission="a privacy budget protects the rows")
     if count < FEWEST_ROWS:
         return NashCheck(omission=_TOO_FEW_ROWS)
 
     rng = player.stream_at_move("inspect")
     try:
-        sources = player.mixture() if spec.private is None else _released_mixture(player, rng)
+        sources = player.mixture() if spec.private is None else player.release.applied(player.mixture())
     except Exception as error:
         return _failed(error)
-    request = partial(Request, player.name, player.moves, model, "generate", count, rng, for_message=True)
+    request = partial(Request, player.name, player.moves, model, "generate", count, rng)
     batches = min(_SUSPECT * affordable // count, _MOST_BATCHES)
     further = [request(threads=1) for _ in range(batches - 1)]
     return _check(sources, request(), label, further, omission)
@@ -133,14 +134,3 @@ def _differences_of_values(
     found += losses
     found += yield from coverage_differences(sources, generated, further, rng)
     return found
-
-
-def _released_mixture(player: Player, rng: np.random.Generator) -> list[Source]:
-    """Returns the training mixture with rows of the private release in place of the private rows."""
-    assert implements(player.model, DelegatesRelease)
-    sources = player.mixture()
-    received = [source for source in sources if not source.own]
-    if not any(source.own and source.weight for source in sources):
-        return received
-    released = player.model._delegated_releaser._generate_message(ROWS, rng)
-    return [Source(released, 1 - sum(source.weight for source in received), own=True), *received]

@@ -1,6 +1,7 @@
 """The baseline of a player: its model, trained on its private rows alone."""
 
 from collections.abc import Sequence
+from copy import copy
 from functools import partial
 from typing import cast
 
@@ -11,8 +12,8 @@ from ....games.checks.personal_scope import personal_variables
 from ....games.model_traits import tags_of
 from ....topology._support.notes import Note
 from ....topology._support.phrases import error_text
-from ...exchange.rows.best_response import SKIPPED_FITS
 from ...exchange.rows.mixture import new_rows
+from ...exchange.rows.stages import SKIPPED_FITS
 from ...models.describing.description import describe
 from ...models.exponential_family import ExponentialFamilyModel
 from ...models.protocol import (
@@ -20,12 +21,12 @@ from ...models.protocol import (
     HasClasses,
     HasLogDensity,
     Request,
-    accountant_of,
     lift_budget,
     own_sources,
 )
 from ...parts import model_of
 from ...player import Player
+from ...releases.stage import Release
 from ...streams import stream
 from ..gains import Gains
 from ..results import NO_ROWS, Baseline, TestRows
@@ -52,8 +53,8 @@ def compare_with_baseline(
     This function trains the baseline. It does not change the player or its random streams. A model failure during the
     comparison does not end the run. It is reported in the `note` of the resulting gains.
 
-    A player that trains alone sends nothing, so the baseline has no privacy noise. For a player with a privacy budget,
-    a second baseline is trained under that budget (`Gain.alone_with_noise`).
+    The baseline learns from the same release as the model, so that only the exchange differs. For a player with a
+    privacy budget, that one is `Gain.alone_with_noise`, and a second baseline learns from the real rows.
 
     Arguments:
         player: the player at the end of a run.
@@ -69,8 +70,9 @@ def compare_with_baseline(
     model = player.model
     train = partial(train_alone, player, streamed=streamed, last_fits=baseline is not True)
     try:
-        alone = train(private=False)
-        noisy = None if accountant_of(model) is None else train(private=True)
+        has_budget = player.accountant is not None
+        alone = train(private=not has_budget)
+        noisy = train(private=True) if has_budget else None
         return gains_over(player, model, alone, test, label, pool if gets_baseline(model, "auto") else (), noisy)
     except Exception as error:
         return Gains(note=f"the baseline raised {error_text(error)}")
@@ -135,15 +137,17 @@ def train_alone(
         last_fits: whether to save time by making only the last call of `learn`, or the last few calls if values are
             missing. This applies only to models that each call refits from scratch. The result is equally good, but
             ties are broken with different random numbers.
-        private: whether to train under the player's privacy budget, if it has one. With False, the model is trained
-            without privacy noise, and nothing that it generates may be sent.
+        private: whether to train on the player's release, and under its privacy budget. With False, the model is
+            trained on the real rows without noise, and nothing that it generates may be sent.
 
     Raises:
         ModelError: the model failed.
         ValueError: the factory of the model returned the player's own model.
     """
-    spec, model = player.spec, model_of(player.spec, player.key)
-    if model is player.model:
+    spec = player.spec
+    model = model_of(spec, player.key, None if private else "real")
+    release = copy(player.release) if private else Release()  # The player's own keeps the stand-ins that it has.
+    if model is player.model_as_is:
         raise ValueError("`PlayerSpec.model` returned the player's own model, expected a new one at each call")
     if not private:
         lift_budget(model)  # only after the check above, so that the player's own model keeps its budget
@@ -161,7 +165,9 @@ def train_alone(
     settles, mean = drawn is None and _is_family(model), None
     for move in moves:
         rows = player.data if drawn is None or not move else new_rows(player.data, drawn, *player.key, move)
-        Request(player.name, move, model, "learn", own_sources(rows, 1.0), rng, player.threads).answer()
+        Request(
+            player.name, move, model, "learn", release.applied(own_sources(rows, 1.0)), rng, player.threads
+        ).answer()
         if settles:
             before, mean = mean, cast("ExponentialFamilyModel", model).mean_parameters
             if before is not None and (np.abs(mean - before) <= _SETTLED * np.abs(before)).all():

@@ -1,6 +1,7 @@
 """An estimate of the regret of a black-box model, obtained by training a clone for a few more steps."""
 
 from collections.abc import Callable, Sequence
+from copy import copy
 from functools import partial
 from typing import cast
 
@@ -12,6 +13,7 @@ from ....games.space import groups_of
 from ...models.protocol import Array, GenerativeModel, HasLogDensity, Source, TooFewRowsError, accountant_of
 from ...parts import model_of
 from ...player import Player
+from ...releases.stage import Release
 from ..results import RegretEstimate
 from .scores import model_failures
 
@@ -34,10 +36,12 @@ def estimate_regret(player: Player, steps: int) -> RegretEstimate | None:
     sources = player.mixture()
     if not player.ready or not sources:
         return None
-    clone, rng = partial(model_of, player.spec), player.streams["inspect"]
+    clone = partial(model_of, player.spec)
+    rng = player.streams["inspect"]
+    release = copy(player.release) if player.accountant is None else None
     with model_failures(player, "learn or log_density of a clone"):
         try:
-            return gain_of_clone(player.model, clone, sources, player.spec.holdout_parts, steps, rng)
+            return gain_of_clone(player.model, clone, sources, player.spec.holdout_parts, steps, rng, release)
         except BoundaryError, TooFewRowsError:
             return None
 
@@ -49,6 +53,7 @@ def gain_of_clone(
     holdout: Sequence[Batch],
     steps: int,
     rng: np.random.Generator,
+    release: Release | None = None,
 ) -> RegretEstimate | None:
     """Trains a clone of the model further, and compares the two on rows that this training did not use.
 
@@ -66,6 +71,7 @@ def gain_of_clone(
         holdout: the held-out private rows, in several batches if they have missing values.
         steps: the number of calls of `learn`.
         rng: the random generator.
+        release: what replaces the private rows in the training of the clone, or None.
 
     Returns:
         The estimate, or None if the model has no log-density, a source has too few rows to be split, or the gain is not
@@ -95,8 +101,11 @@ def gain_of_clone(
     better.load(model.state())
     if accountant_of(better) is not None:
         better.accountant = None  # type: ignore[attr-defined]  # the clone trains without a budget
+    learned = taught if release is None else release.applied(taught)
+    if not learned:
+        return None
     for _ in range(steps):
-        better.learn(taught, rng)
+        better.learn(learned, rng)
     gain = variance = 0.0
     held: list[Array] = []  # parts of one player compared on the same rows are not independent
     gains: dict[int, Array] = {}  # by batch: private sources share held-out rows with missing values

@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, BoundaryError, Space, SpaceError
-from ....games.model_hooks import HasLabel, NamesLabel, implements
+from ....games.model_hooks import HasLabel, implements
 from ....games.variables.variable import is_text
 from ...models.protocol import (
     Array,
@@ -154,11 +154,9 @@ def own_label(model: GenerativeModel) -> str | None:
 
     This variable may differ from the label of the data set.
     """
-    names = [getattr(getattr(model, "family", None), "label", None)]
+    names = [getattr(getattr(model, "family", None), "label", None), getattr(model, "label", None)]
     if implements(model, HasLabel):
         names.append(model._label)
-    if implements(model, NamesLabel):
-        names.append(model._label_name)
     return next((name for name in names if isinstance(name, str) and name in model.space.labels), None)
 
 

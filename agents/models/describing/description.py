@@ -47,7 +47,6 @@ class GameSummary:
         is_built_in: whether the generator is the built-in one itself, and not a user's class that derives from it.
         has_budget: whether any player has a privacy budget.
         uses_recipe: whether `privacy.recipe` asks for the options that suit a budget.
-        may_resample: whether received rows may be sent on.
     """
 
     players: Sequence[PlayerSpec]
@@ -57,7 +56,6 @@ class GameSummary:
     is_built_in: bool
     has_budget: bool
     uses_recipe: bool
-    may_resample: bool
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -66,6 +64,7 @@ class Recommendation:
 
     Arguments:
         options: options of the generator. Those that the experiment gives, or that a subclass lacks, are not applied.
+        passes_on: whether the players should pass rows on, instead of generating their messages.
         message_factor: the factor on the usual number of rows in a message. Below 1, it also shortens the samples of
             an evaluation.
         wants_predictor: whether a personal model should predict the label, although the generator classifies.
@@ -74,6 +73,7 @@ class Recommendation:
     """
 
     options: Options = field(default_factory=dict)
+    passes_on: bool = False
     message_factor: float = 1
     wants_predictor: bool = False
     standardise: bool = False
@@ -120,11 +120,7 @@ class Description:
         announce: logs any long preparation that the given options call for. The driver calls it before play.
         most_rows: the limit on the derived rows of a message and of an evaluation, if generating them is costly.
         takes_tokens: whether it needs arrays of integers to be read as categories.
-        passes_rows_on: whether its option `resample` sends received rows on, even without a privacy budget.
         keeps_rules: whether its rows keep the rules that the schema of a table declares.
-        gaussian_release: whether a privacy budget lets it read private rows only through Gaussian mechanisms, which
-            together have the noise multiplier σ.
-        trains_on_release: whether a privacy budget makes it train on rows of a built-in generator's private release.
         takes_pixels: whether it is written for images, so that no encoder is assumed for photographs.
         takes_texts: whether it is written for texts. Its players then get the predictor on hashed n-grams, and the leak
             of a game of such players is measured by copied passages alone.
@@ -140,10 +136,7 @@ class Description:
     announce: Callable[[Mapping[str, Any]], None] = lambda options: None
     most_rows: int | None = None
     takes_tokens: bool = False
-    passes_rows_on: bool = False
     keeps_rules: bool = False
-    gaussian_release: bool = False
-    trains_on_release: bool = False
     takes_pixels: bool = False
     takes_texts: bool = False
     without_scores: str = ""
@@ -178,6 +171,13 @@ def describe_player(spec: PlayerSpec) -> Description:
     if spec.traits is None:
         return Description()
     return replace(describe(spec.traits.model_class), classifies=spec.traits.classifies)
+
+
+def trains_on_release(spec: PlayerSpec) -> bool:
+    """Returns whether a generator has a budget and no scores, so that no copy of it ever sees a private row."""
+    if not spec.is_measured or spec.traits is None:
+        return False
+    return not spec.traits.classifies and not hasattr(spec.traits.model_class, "log_density")
 
 
 # --- what recommendations read from a game ----------------------------------------------------------------------------

@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 
 from ....games.folds import independent_rows
 from ....games.space import Groups
-from ..estimation.cosines import SMOOTH, Cosines, low_share
+from ..cosines import SMOOTH, Cosines, low_share
 from ..numerics import normalised
 from ..protocol import Array, Indices
 from .members import Network

@@ -16,6 +16,9 @@ _RECEIVED_ROWS_PER_CLUSTER, _RECEIVED_RANK = 125, 32
 MAX_CLUSTERS = 64
 """The default limit on the number of clusters of one class."""
 
+FEWEST_CLUSTERED = 600.0
+"""The rows, for each unit of a noise multiplier, below which noisy moments show no clusters within a class."""
+
 
 @dataclass(frozen=True, eq=False)
 class ClassRows:

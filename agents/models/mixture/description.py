@@ -6,8 +6,7 @@ from ....games import PlayerSpec
 from ....games.model_traits import ModelTags
 from ....games.privacy import noise_multiplier
 from ..describing.description import Cost, Description, GameSummary, Options, Recommendation, class_count
-from .class_rows import MAX_CLUSTERS
-from .private.release import FEWEST_CLUSTERED
+from .class_rows import FEWEST_CLUSTERED, MAX_CLUSTERS
 
 _CLUSTERS = 10
 """The number of clusters that the private rows of the largest player should fill."""
@@ -31,26 +30,31 @@ def _recommend(game: GameSummary) -> Recommendation:
         return Recommendation()
     if game.uses_recipe:  # Each player then passes the releases of the others on as faithfully as possible.
         options = _capacity(game) if any(map(_may_have_clusters, game.everyone)) else {"max_clusters": 1}
-        if game.may_resample:
-            options["resample"] = True
-        return _with_shared_covariance(game, options)
+        return replace(_with_shared_covariance(game, options), passes_on=True)
     # The few factors of the clusters alone would lose most of the correlations of a numeric target.
     if game.has_budget or not (_have_one_array(game) or any(game.targets)):
         return Recommendation()
     if _shares_covariance(game):
-        if all(spec._faithful for spec in game.players):
+        if all(spec.release_kind in ("real", "public") for spec in game.players):
             return _with_shared_covariance(game, _capacity(game))
         # The generator knows the private rows only with noise. A predictor learns from them as they are.
-        options = _capacity(game) | ({"resample": True} if game.may_resample else {})
-        return replace(_with_shared_covariance(game, options), wants_predictor=True)
+        return replace(_with_shared_covariance(game, _capacity(game)), passes_on=True, wants_predictor=True)
     return Recommendation(options=_capacity(game) if _cluster_limit(game) < MAX_CLUSTERS else {})
 
 
 DESCRIPTION = Description(
-    tags=ModelTags(label=True, privacy="release", multimodal=True, needs_informed_rows=True, few_exchanges=True),
+    tags=ModelTags(
+        label=True,
+        multimodal=True,
+        needs_informed_rows=True,
+        anew=True,
+        few_exchanges=True,
+        modality="arrays",
+        release="protected",
+        options_by_release={"protected": {"common_spread": True}, "budget": {"common_spread": True}},
+    ),
     cost=Cost(start=0.45, row=3e-5, value=1e-7),  # More rows make more clusters.
     recommend=_recommend,
-    gaussian_release=True,
 )
 
 

@@ -1,6 +1,6 @@
 """The model `low-rank-mixture`."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Any, Literal
@@ -9,11 +9,12 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.special import logsumexp, softmax
 
-from ....games import Batch, Privacy, Space, SpaceError, Variable
+from ....games import Batch, Space, SpaceError, Variable
 from ....games.exchange.forwarding import Part, Sampler
+from ....games.folds import independent_rows
+from ....games.space import groups_of
 from ....games.specs.classes import label_of
 from ....topology._support.values.counts import require_count
-from ..accounting import PrivacyPlan
 from ..protocol import (
     Array,
     Indices,
@@ -22,12 +23,11 @@ from ..protocol import (
     State,
     TooFewRowsError,
     contributing,
-    limited_threads,
     not_learned,
     require_choice,
     require_class,
 )
-from ..sampling import MessageNoise, classes_or, has_label_skew
+from ..sampling import classes_or, has_label_skew
 from .categories import OneHot
 from .class_rows import MAX_CLUSTERS
 from .columns import Columns, Scale
@@ -35,9 +35,6 @@ from .description import DESCRIPTION
 from .discriminant import Discriminant
 from .mixture import ANY_CLASS, FEWEST_SHARING, MATCHED_VARIANCE, Mixture, no_variables
 from .parts import mixture_parts, read_mixture
-from .private.pool import Pool
-from .private.rows import PrivateRows, Release
-from .protected.fitting import protected_mixture
 
 _IMPUTATIONS = 3
 """The number of times that missing variables are drawn from the model before it is refitted (stochastic EM)."""
@@ -45,19 +42,9 @@ _IMPUTATIONS = 3
 _BACKGROUND = 1e-6
 """The weight in `log_density` of a broad Gaussian, which keeps the density of an unknown class finite."""
 
-_TOO_FEW_TO_HIDE = (
-    "the private rows are too few to hide among each other, expected five different ones; give the player more rows, "
-    "or set model.options.faithful=true for public data"
-)
-
 
 class LowRankMixtureModel:
     """A mixture of low-rank Gaussians for each class, with the marginal distributions of the training rows.
-
-    The private rows are read once, and replaced by a mixture of their noisy moments; see `protected_mixture`. The noise
-    is just strong enough to keep membership inference weak, so it is large only for few rows of many values. This is no
-    privacy guarantee. Classes with fewer than five rows are left out, and a player with fewer uses only received rows.
-    The following describes the fit to rows of this mixture and received rows, or with `faithful` to the private rows.
 
     Each call of `learn` refits the model. The rows of a class are clustered by weighted k-means. Each cluster gets a
     Gaussian with the covariance WᵀW + Ψ, where W has low rank and Ψ is diagonal, and a quantile map for each value.
@@ -66,8 +53,7 @@ class LowRankMixtureModel:
 
     With few rows, each class instead gets one Gaussian, whose covariance is shrunk towards that of all classes. Missing
     variables and labels are completed by EM in this pooled model, from which the clusters start if there are many rows.
-    The pooled model loses skew and bounds. A message should have many more rows than its variables have values, because
-    the receiver estimates a covariance from it.
+    The pooled model loses skew and bounds. It needs many more rows than its variables have values.
 
     `log_density`, `class_probabilities` and the conditioning in `complete` use the Gaussians without the quantile maps,
     and treat binary values as real numbers.
@@ -82,50 +68,24 @@ class LowRankMixtureModel:
 
     A variable with at least 64 values is never generated as an exact copy of a training row. With separate
     covariances, repeated rows count once, and a class with only one such row is left out. Shorter vectors are not
-    checked for copies, so with a shared covariance a class needs four of them. This is not a privacy guarantee.
-
-    With a privacy budget, the private rows are instead read through noisy counts and moments of clusters. The model is
-    then this release, or is fitted to rows drawn from it and to received rows. Noisy counts decide which classes the
-    player has. The mean and the covariance of each class give principal axes, along which four steps of k-means find
-    the clusters. A row belongs to one class and one cluster, so these do not divide the budget. Only the total number
-    of rows is public, and the capacity follows the noisy class size and ε instead of `rows_per_cluster` and `rank`. The
-    values of one variable get the same noise, so they should have similar scales. A variable with bounds and several
-    axes is treated as an image, and is generated in 256 levels. Missing values count as the mean.
-
-    The release is adaptive if the budget asks for it, or unless each variable has one range. Images then keep their
-    lowest cosine frequencies, and other values get estimated centres and scales. For d coordinates and the noise
-    multiplier σ, a class gets its own covariance from about 10σ√d rows on, and clusters from 90σ√d rows on. Smaller
-    classes share a covariance, or have uncorrelated coordinates. The class means keep their noise, because receivers
-    average those of several senders before they remove it. Generated images are therefore blurred, and grainy under a
-    tight budget.
+    checked for copies, so with a shared covariance a class needs four of them.
 
     Arguments:
         space: real-valued and binary variables of any shape, and scalar categorical variables. Unless the covariance is
             `shared`, the values of a discrete variable or an image share one scale.
         label: the class variable. By default it is the categorical variable, if there is exactly one. The others are
-            modelled as one bit for each category, and rule out `resample`.
-        rows_per_cluster: the effective number of rows per cluster in a class with private rows. Short vectors get
-            smaller clusters in the noisy mixture, and any other class has at most 125 rows per cluster.
+            modelled as one bit for each category.
+        rows_per_cluster: the effective number of rows per cluster in a class with own rows. Any other class has at most
+            125 rows per cluster.
         max_clusters: the largest number of clusters of one class. A cluster takes about 100 bytes per value of a row.
         rank: the largest rank of W. A class that is known only from received rows may always have rank 32.
         covariance: `separate` fits the clusters, and `pooled` one Gaussian per class. `auto` pools if there are fewer
-            than `rows_per_cluster` private rows per class, except for complete rows of one variable with several axes,
-            such as labelled images. `shared` fits clusters with correlated residuals.
-        resample: whether a player sends rows of its noisy mixture and received rows, by their weights. The mixture of
-            all rows, which every public method uses, is then fitted only when it is needed. Rows that lack variables
-            are never passed on. It has no effect on a `faithful` model without a budget. Do not use it if a neighbour
-            sends real rows.
-        faithful: whether to fit the private rows without protection, which suits only public data.
-        privacy: a differential privacy budget. Its `clip` bounds the norm of each real variable without bounds.
-            Without either, the variable's centres and scales are estimated within the budget.
-        plan: the privacy plan, which gives the public number of private rows. If None, the private rows are counted.
-        bounds: public bounds `[low, high]` by variable, or a list of them with one for each value of an array. A model
-            with a budget clips its private values to them. The default is the bounds that the variables declare. They
-            are on the scale of the variables, which is [−1, 1] for the real columns of a schema. Experiments convert
-            them from the units of the file.
+            than `rows_per_cluster` own rows per class, except for complete rows of one variable with several axes, such
+            as labelled images. The rows of a group count as one. `shared` fits clusters with correlated residuals.
+        common_spread: whether rows without a label shape only the covariance that all classes share. This suits sources
+            whose spreads differ for other reasons than their classes, such as added noise.
 
     Raises:
-        PrivacyError: there is a budget, and `bounds` is invalid.
         SpaceError: the space has other variables.
         ValueError: `rank` or `max_clusters` is not a positive integer, `rows_per_cluster` is not an integer of at least
             10, or `covariance` is unknown.
@@ -143,7 +103,6 @@ class LowRankMixtureModel:
     (2, 4)
     """
 
-    _faithful = False  # A game reads from the class that it has this option.
     model_tags = DESCRIPTION.tags
     _model_description = DESCRIPTION
 
@@ -156,11 +115,7 @@ class LowRankMixtureModel:
         max_clusters: int = MAX_CLUSTERS,
         rank: int = 20,
         covariance: Literal["auto", "pooled", "separate", "shared"] = "auto",
-        resample: bool = False,
-        faithful: bool = False,
-        privacy: Privacy | None = None,
-        plan: PrivacyPlan | None = None,
-        bounds: Mapping[str, Sequence[float]] | None = None,
+        common_spread: bool = False,
     ) -> None:
         require_choice("covariance", covariance, ("auto", "pooled", "separate", "shared"))
         require_count("rows_per_cluster is", rows_per_cluster, least=10)
@@ -175,32 +130,18 @@ class LowRankMixtureModel:
                 f"a low-rank mixture is over {', '.join(f'{v.name} ({v.kind})' for v in space)}, expected real, binary "
                 "or scalar categorical variables, and one beside the class; select them with the option `variables`"
             )
-        is_protected = not faithful and (privacy is None or not privacy.finite)
-        rare = [name for name in space.labels if name != label and space[name].common == ()]
-        if rare and is_protected:
-            raise SpaceError(
-                f"no category of {rare[0]!r} occurs in five rows, so generating any would reveal a row; leave it out "
-                "with data.drop, or set model.options.faithful=true for public data"
-            )
         self.space = space
+        self.label = label
         self._rows_per_cluster = rows_per_cluster
         self._max_clusters = max_clusters
         self._rank = rank
         self._values = tuple(v for v in self._one_hot.space if v.name != label)
         self._label = None if label is None else space[label]
         self._covariance = covariance
-        self._faithful = faithful
-        self._resamples = resample and self._one_hot.space == space
-        self._pool: Pool | None = None
+        self._common_spread = common_spread
         self._mixture: Mixture | None = None
         self._equal_priors = False
         self._discriminants: dict[bytes, Discriminant] = {}  # They are built on demand, for each mask of columns.
-        self._protected: dict[bytes, Mixture | None] = {}  # by the digests of their private rows
-        self._private = self.accountant = None
-        self.rows_needed = 0
-        if privacy is not None and privacy.finite:
-            self._private = PrivateRows(self._values, self._label, privacy, plan, bounds)
-            self.accountant, self.rows_needed = self._private.accountant, self._private.rows_needed
 
     @staticmethod
     def supports(space: Space) -> bool:
@@ -220,44 +161,30 @@ class LowRankMixtureModel:
         self._discriminants = {}
         sources = [s for s in contributing(sources) if self.space.intersection(s.batch.space)]
         sources = [source._replace(batch=self._one_hot.encode(source.batch)) for source in sources]
-        own, received = [s for s in sources if s.own], [s for s in sources if not s.own]
         if not sources:
             return
-        self._pool = None
-        # Under a budget, not even the class shares of the private rows may be used.
-        if self._label is not None and self.accountant is None:
+        covariance = self._chosen_covariance(sources)
+        if covariance == "shared" and not self._are_images(sources):
+            self._mixture = self._shared_or_pooled(sources, rng)
+        else:
+            self._mixture = self._mixture_with(covariance, sources, rng)
+        if self._label is not None:
             self._equal_priors = has_label_skew(sources, self._label.name)
-        if not own or (self._faithful and self.accountant is None):
-            self._fit(sources, rng)
-            return
-        releases = self._releases(own)
-        if not releases and not received:
-            raise TooFewRowsError(_TOO_FEW_TO_HIDE)
-        if len(releases) == 1:
-            ((released, weight, _),) = releases
-            whole = released.columns.variables == self._values and len(set(released.labels == ANY_CLASS)) == 1
-            if whole and not received:
-                self._mixture = released
-                return
-            if whole and self._resamples and self._are_complete(released, received):
-                self._pool = Pool.of(self.space, released, weight, received, rng, keep_means=self._private is not None)
-                self._mixture = None
-                return
-        stand_ins = [source for release in releases for source in release.stand_ins(self._label, rng)]
-        # The many stand-ins know no more than the private rows, whose number only a budget keeps secret.
-        self._fit([*stand_ins, *received], rng, self._chosen_covariance(sources) if self._private is None else None)
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """Draws n rows."""
         return self._draw(no_variables(n), rng)
 
-    def _generate_message(self, n: int, rng: np.random.Generator) -> Batch:
-        """Draws the n rows of a message. With `resample`, these include received rows."""
-        return self.generate(n, rng) if self._pool is None else self._pool.draw(n, rng)
+    def variance_of_mean(self, n: int, *, by_class: bool) -> float | None:
+        """Returns the variance of a mean over n rows relative to independent ones, or None if it is unknown.
 
-    def _complete_message(self, labels: Batch, rng: np.random.Generator) -> Batch:
-        """Draws the rows of a class-balanced message likewise."""
-        return self.complete(labels, rng) if self._pool is None else self._pool.draw(labels, rng)
+        `by_class` means that equally many rows of each class are drawn. An untrained model assumes that n is large.
+        """
+        if self._covariance != "shared":
+            return 1.0
+        if not by_class:
+            return None
+        return MATCHED_VARIANCE if self._mixture is None else self._mixture.variance(n)
 
     def _part_format(self) -> object:
         """Returns the class whose parts this model reads, or None if it generates other rows than its parts."""
@@ -272,21 +199,6 @@ class LowRankMixtureModel:
         """Returns the sampler of another player's components."""
         return read_mixture(self.space, data)
 
-    def _message_noise(self, n: int) -> MessageNoise:
-        """Returns the noise of a class-balanced message of n rows."""
-        return MessageNoise(self._fitted.variance(n) if self._pool is None else self._pool.variance(n))
-
-    def _expected_variance(self, concentration: float, *, balanced: bool) -> float:
-        """Returns the factor of `_message_noise` for large messages."""
-        if self._resamples and self._private is None and not self._faithful:
-            return (1 - concentration) / 2
-        return MATCHED_VARIANCE if balanced and self._covariance == "shared" else 1.0
-
-    @property
-    def _has_dependent_rows(self) -> bool:
-        """Whether a message that is not balanced may have less noise than independent rows, by an unknown factor."""
-        return self._covariance == "shared" or self._resamples
-
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Draws the variables that the rows lack. Given only the label, it draws rows of these classes.
 
@@ -294,7 +206,7 @@ class LowRankMixtureModel:
             ValueError: a row has a class whose share in `class_shares` is 0.
         """
         labels = self._labels(batch)
-        if unknown := [c for c in np.unique(labels) if c != ANY_CLASS and self._fitted_shares()[c] == 0]:
+        if unknown := [c for c in np.unique(labels) if c != ANY_CLASS and self.class_shares()[c] == 0]:
             raise ValueError(
                 f"cannot complete rows of class {unknown[0]}, expected a class of which the model has learned at least "
                 "two different rows; see class_shares()"
@@ -307,7 +219,7 @@ class LowRankMixtureModel:
         Raises:
             SpaceError: the model has no class.
         """
-        return self._fitted_shares() if self._pool is None or self._label is None else self._pool.shares.copy()
+        return np.asarray(self._fitted.shares @ self._membership())
 
     def class_probabilities(self, batch: Batch) -> Array:
         """Returns p(c | the other variables that the rows have), `[n, classes]`.
@@ -337,54 +249,17 @@ class LowRankMixtureModel:
         return np.asarray(standardised + mixture.columns.log_jacobian(batch))
 
     def state(self) -> State:
-        """Returns the parameters. Factors and quantiles take one byte per number.
-
-        With a privacy budget, the state also has the release.
-        """
-        state: dict[str, Any] = {"mixture": None}
-        if self._pool is not None:  # It determines the mixture.
-            state["pool"] = self._pool.state()
-        elif self._mixture is not None:
-            state["mixture"] = self._mixture.state()
+        """Returns the parameters. Factors and quantiles take one byte per number."""
+        state: dict[str, Any] = {"mixture": None if self._mixture is None else self._mixture.state()}
         if self._equal_priors:
             state["equal_priors"] = True
-        if self._private is not None and self.accountant is not None:
-            state["privacy"] = self._private.state()
         return state
 
     def load(self, state: State) -> None:
         """Restores the parameters from a result of `state()`."""
         self._mixture = None if state["mixture"] is None else Mixture.load(self._values, state["mixture"])
-        self._pool = Pool.load(self.space, state["pool"]) if "pool" in state else None
         self._equal_priors = bool(state.get("equal_priors"))
         self._discriminants = {}
-        if self._private is not None and self.accountant is not None:
-            self._private.load(state["privacy"])
-
-    def _releases(self, own: Sequence[Source]) -> list[Release]:
-        """Returns the mixtures that stand for the private rows. Without a budget, each source gets its own."""
-        if self._private is not None:
-            return [self._private.release(own)]
-        earlier, self._protected = self._protected, {}
-        releases = []
-        for batch, weight, _ in own:
-            if (digest := batch.digest()) in earlier:
-                mixture = earlier[digest]
-            else:
-                variables = [v for v in self._values if v.name in batch.space]
-                most = 1 if self._covariance == "pooled" else self._max_clusters
-                mixture = protected_mixture(variables, batch, self._labels(batch), self._rows_per_cluster, most)
-            self._protected[digest] = mixture
-            if mixture is not None:
-                releases.append(Release(mixture, weight, len(batch)))
-        return releases
-
-    def _fit(self, sources: Sequence[Source], rng: np.random.Generator, covariance: str | None = None) -> None:
-        covariance = covariance or self._chosen_covariance(sources)
-        if covariance == "shared" and not self._are_images(sources):
-            self._mixture = self._shared_or_pooled(sources, rng)
-        else:
-            self._mixture = self._mixture_with(covariance, sources, rng)
 
     def _shared_or_pooled(self, sources: Sequence[Source], rng: np.random.Generator) -> Mixture:
         """Fits clusters, or pools if a class varies in so few values that its clusters would copy its rows."""
@@ -395,11 +270,6 @@ class LowRankMixtureModel:
             if np.isin(classes[counts >= FEWEST_SHARING], mixture.labels).all():
                 return mixture
         return self._mixture_with("pooled", sources, rng)
-
-    def _are_complete(self, released: Mixture, received: Sequence[Source]) -> bool:
-        """Returns whether the release has classes if the model has, and all received rows have every variable."""
-        has_classes = self._label is None or ANY_CLASS not in released.labels
-        return has_classes and all(name in source.batch.space for source in received for name in self.space.names)
 
     def _are_alike(self, sources: Sequence[Source]) -> bool:
         return len({frozenset(self.space.names) & frozenset(s.batch.space.names) for s in sources}) == 1
@@ -422,8 +292,7 @@ class LowRankMixtureModel:
         )
         if self._are_alike(sources) and not pooled:
             return fit(columns, sources, labels, rng)
-        noisy = not self._faithful
-        mixture = Mixture.fit_pooled(columns, sources, labels, rng, noisy=noisy)
+        mixture = Mixture.fit_pooled(columns, sources, labels, rng, noisy=self._common_spread)
         observed = [v for v in self._values if any(v.name in s.batch.space for s in sources)]
         for _ in range(0 if pooled else _IMPUTATIONS):
             filled, guessed = [], []
@@ -432,7 +301,7 @@ class LowRankMixtureModel:
                 if len(rows):
                     batch = source.batch.select(rows)
                     values, drawn = mixture.draw(batch, y[rows], rng)
-                    if noisy:  # If labels were drawn anew, one class could take over a whole source.
+                    if self._common_spread:  # If labels were drawn anew, one class could take over a whole source.
                         y[rows] = drawn
                     whole = _joined(observed, {**batch.arrays, **values})
                     filled.append(Source(whole, source.weight * len(rows) / len(y), source.own))
@@ -442,15 +311,9 @@ class LowRankMixtureModel:
 
     @property
     def _fitted(self) -> Mixture:
-        if self._mixture is None and self._pool is not None:
-            with limited_threads(1):  # The result must not depend on which caller needs it first.
-                self._fit(self._pool.sources(), np.random.default_rng(0))
         if self._mixture is None:
             raise not_learned("LowRankMixtureModel")
         return self._mixture
-
-    def _fitted_shares(self) -> Array:
-        return np.asarray(self._fitted.shares @ self._membership())
 
     @property
     def _classes(self) -> int:
@@ -472,10 +335,8 @@ class LowRankMixtureModel:
 
     def _classifier_prior(self) -> Array:
         """Returns the prior of `class_probabilities` up to a factor, `[classes]`."""
-        if not self._discriminates:
-            return self._fitted_shares()
-        if self._equal_priors:
-            return (self._fitted_shares() > 0).astype(np.float64)
+        if self._discriminates and self._equal_priors:
+            return (self.class_shares() > 0).astype(np.float64)
         return self.class_shares()
 
     def _discriminated(self, batch: Batch, seen: Mask) -> Array:
@@ -514,7 +375,8 @@ class LowRankMixtureModel:
 
     def _rows_per_class(self, sources: Sequence[Source]) -> float:
         labels = self._all_labels(sources)
-        return len(labels) / (self._classes if ANY_CLASS in labels else len(np.unique(labels)))
+        rows = sum(independent_rows(len(source.batch), groups_of([source.batch])) for source in sources)
+        return rows / (self._classes if ANY_CLASS in labels else len(np.unique(labels)))
 
     def _all_labels(self, sources: Sequence[Source]) -> Indices:
         return np.concatenate([self._labels(source.batch) for source in sources])

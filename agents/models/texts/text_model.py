@@ -3,29 +3,22 @@
 import math
 from collections.abc import Sequence
 from copy import copy
-from functools import partial
 from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ....games import Batch, Space, SpaceError
+from ....games import Batch, Space, SpaceError, Variable
 from ....games.metadata.texts import decode_texts, encode_texts, readable_texts
-from ....games.model_traits import ModelTags
 from ....games.variables.variable import is_text
-from ..describing.description import Cost, Description, GameSummary, Recommendation
-from ..protocol import Array, Indices, Source, State, TooFewRowsError, contributing, not_learned
+from ..protocol import Array, Indices, Source, State, contributing, not_learned
 from ..sampling import classes_of
 from .clusters import cluster_texts
+from .description import DESCRIPTION, TAGS
 from .ngram import NgramModel
-from .protection import FEWEST_OWNERS, substitutes
 
 _LOWEST_ORDER = 3
 _HIGHEST_ORDER = 8
-
-_USUAL_ORDER = 6
-_USUAL_SMOOTHING = 16.0
-"""The order and the smoothing for synthetic texts. They may be copied, and their counts overstate the evidence."""
 
 _LEFT_OUT = -1
 """The group of an empty text."""
@@ -33,9 +26,8 @@ _LEFT_OUT = -1
 _MOST_COMPARED = 1000
 """The number of texts on which the order is chosen."""
 
-_MOST_RECEIVED = 1500
 _ENOUGH_OF_CLASS = 100
-"""The limit on the received texts that are counted, and the number of each class that is counted nevertheless."""
+"""The number of received texts of each class that are counted despite `most_received`."""
 
 
 class _Component(NamedTuple):
@@ -49,17 +41,8 @@ class _Component(NamedTuple):
     model: NgramModel
 
 
-def _recommend(game: GameSummary) -> Recommendation:
-    """Makes samples up to four times smaller for more than ten players, because padded rows take much memory."""
-    return Recommendation(message_factor=float(np.clip(10 / len(game.everyone), 0.25, 1)))
-
-
 class TextNgramModel:
     """Generates texts with a mixture of `NgramModel`s of bytes. Broken characters are removed from them.
-
-    Private texts are replaced with their `substitutes`, which have only the n-grams that five of them share. All
-    else depends on these, so received texts need no protection, and give no support to a private string. They are
-    thinned to a number that depends on the player's own rows, which bounds the size of the model.
 
     Each class has one model for each cluster of its texts. Clusters separate languages, between which a single model
     would switch within a text.
@@ -71,21 +54,27 @@ class TextNgramModel:
     Arguments:
         space: one text, and the label if there is one.
         label: the name of the class variable, or None.
-        order: the n of the n-grams. The default is 6. With `faithful`, it is chosen from the first texts of each class:
-            it rises from 3 to at most 8 while the likelihood of a held-out fifth of them rises.
-        faithful: whether all texts are counted as they are. The model then copies private strings, so use this only
-            for public data.
+        order: the n of the n-grams. By default it is chosen from the first texts of each class: it rises from 3 to at
+            most 8 while the likelihood of a held-out fifth of them rises.
+        smoothing: the strength with which the likelihood falls back to shorter n-grams.
+        most_received: the number of received texts that are counted, or three for each own text if that is more. This
+            bounds the size of the model. With None, all are counted.
 
     Raises:
         SpaceError: the space has other variables.
     """
 
-    _faithful = False
-    model_tags = ModelTags(label=True, refits=True, few_exchanges=True)
-    _model_description = Description(cost=Cost(start=1.0, move=0.1, value=5e-7), recommend=_recommend, takes_texts=True)
+    model_tags = TAGS
+    _model_description = DESCRIPTION
 
     def __init__(
-        self, space: Space, *, label: str | None = None, order: int | None = None, faithful: bool = False
+        self,
+        space: Space,
+        *,
+        label: str | None = None,
+        order: int | None = None,
+        smoothing: float = 1.0,
+        most_received: int | None = None,
     ) -> None:
         text, *others = (variable for variable in space if variable.name != label)
         if others or not is_text(text):
@@ -95,22 +84,17 @@ class TextNgramModel:
         self.space = space
         self.label = label
         self._text = text
-        self._faithful = faithful
-        self._margin = text.size // 10
+        self._smoothing = smoothing
+        self._most_received = most_received
+        self._margin = cut_margin(text)
         self._fit_noise = 0.0
         self._components: list[_Component] = []
         classes = space[label].categories or 1 if label else 1
         self._orders = np.full(classes, order or 0)  # 0 stands for an order that is still to be chosen.
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
-        """Recounts the n-grams of each class. A class without texts is not generated.
-
-        Raises:
-            TooFewRowsError: the private texts are too few to be protected, and there have been no others.
-        """
+        """Recounts the n-grams of each class. A class without texts is not generated."""
         with_texts = [source for source in contributing(sources) if self._text.name in source.batch.space]
-        if not self._faithful:
-            with_texts = self._protected(with_texts)
         labelled = [source for source in with_texts if self.label in source.batch.space]
         if 0 < len(labelled) < len(with_texts):  # These models classify the other texts.
             self._fit(labelled, rng)
@@ -164,37 +148,17 @@ class TextNgramModel:
             raise not_learned("n-gram model")
         return self._components
 
-    def _protected(self, sources: Sequence[Source]) -> list[Source]:
-        """Returns the sources with substitutes for the private texts."""
-        name = self._text.name
-        protected = []
-        for batch, weight, own in sources:
-            rows = batch
-            if own:
-                label = self.label if self.label in batch.space else None
-                make = partial(substitutes, name=name, label=label, margin=self._margin)
-                texts = batch.known((substitutes, name, label), make)
-                rows = Batch.concatenate([batch] * (len(texts) // len(batch))).replace({name: texts})
-            if rows[name][:, 0].any():
-                protected.append(Source(rows, weight, own))
-        if sources and not protected and not self._components:
-            raise TooFewRowsError(
-                f"the generator of texts needs {FEWEST_OWNERS} different texts, or groups of texts, with characters in "
-                "common; for public texts, set model.options.faithful=true"
-            )
-        return protected
-
     def _fit(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         name = self._text.name
         classes = [np.where(one.batch[name][:, 0] > 0, classes_of(one.batch, self.label), _LEFT_OUT) for one in sources]
         components = []
         by_class = _grouped(sources, classes)
-        if not self._faithful:
-            most = max(_MOST_RECEIVED, 3 * sum(len(source.batch) for source in sources if source.own))
+        if self._most_received is not None:
+            most = max(self._most_received, 3 * sum(len(source.batch) for source in sources if source.own))
             by_class, self._fit_noise = _thinned(by_class, most, rng)
         for k, of_class in by_class.items():
             if not self._orders[k]:
-                self._orders[k] = self._best_order(of_class[0].batch, rng) if self._faithful else _USUAL_ORDER
+                self._orders[k] = self._best_order(of_class[0].batch, rng)
             clusters = cluster_texts(np.concatenate([part.batch[name] for part in of_class]), rng)
             ends = np.cumsum([len(part.batch) for part in of_class])
             for parts in _grouped(of_class, np.split(clusters, ends[:-1])).values():
@@ -219,9 +183,8 @@ class TextNgramModel:
         return logs
 
     def _new_model(self, order: int) -> NgramModel:
-        smoothing = 1.0 if self._faithful else _USUAL_SMOOTHING
         space = Space((self._text,))
-        return NgramModel(space, order=int(order), smoothing=smoothing, margin=self._margin, smooth_samples=False)
+        return NgramModel(space, order=int(order), smoothing=self._smoothing, margin=self._margin, smooth_samples=False)
 
     def _batch(self, texts: NDArray[np.int32], classes: Indices) -> Batch:
         arrays = {self._text.name: texts}
@@ -249,6 +212,11 @@ class TextNgramModel:
                 return order - 1
             best = likelihood
         return _HIGHEST_ORDER
+
+
+def cut_margin(text: Variable) -> int:
+    """Returns the number of bytes at the end of a row in which a text may have been cut."""
+    return text.size // 10
 
 
 def _grouped(sources: Sequence[Source], groups: Sequence[NDArray[np.integer]]) -> dict[int, list[Source]]:

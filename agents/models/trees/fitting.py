@@ -3,6 +3,7 @@
 import heapq
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from typing import Literal
 
 import numpy as np
 
@@ -21,6 +22,9 @@ from .link import Link, calibrated
 from .logistic import Logistic
 from .pairs import Coded, analyse_pairs
 from .tree import Tree
+
+Rules = Literal["exact", "approximate", "declared"]
+"""The rules between columns that a chain keeps; see `TreeModel`."""
 
 _PARENTS = 8
 """The largest number of columns that the tree of a column may split on."""
@@ -46,9 +50,8 @@ def fit_chain(
     rng: np.random.Generator,
     effect_scale: float,
     clustered: bool,
-    noisy: bool,
+    detected: Rules,
     smooth: bool,
-    synthetic: bool,
 ) -> Chain:
     """Fits the coding and the conditional distribution of every column, and returns the resulting chain.
 
@@ -66,13 +69,12 @@ def fit_chain(
         rng: the random generator that breaks ties between splits.
         effect_scale: the scale of the effects of numeric columns on the label; see `Logistic.fit`.
         clustered: whether to draw rows from clusters if these suit the table. They then determine the label.
-        noisy: whether the rows stem from noisy releases, in which a rule would hold only by chance.
-        smooth: whether the rows are private, so that the chain must hold no rare number and less detail.
-        synthetic: whether stand-ins have replaced the private rows.
+        detected: which rules are searched for in the rows.
+        smooth: whether the chain must hold no rare number, and less detail.
     """
-    rules = (
-        [] if noisy else find_rules(fields, cells, real, 2 * FEWEST_ROWS if smooth else 2, exact_curves=not synthetic)
-    )
+    rules = []
+    if detected != "declared":
+        rules = find_rules(fields, cells, real, 2 * FEWEST_ROWS if smooth else 2, exact_curves=detected == "exact")
     bins = int(np.clip(_BINS * np.sqrt(rows), 6, 32))
     codings, clipped = fit_codings(fields, cells, weights, rules, bins, real, declared=declared, smooth=smooth)
     observed = np.asfortranarray(cells.states != UNKNOWN)
@@ -109,9 +111,7 @@ def fit_chain(
         links.append(calibrated(Link(j, tree, logistic, masks, factors), data))
     if clustering is None:
         return Chain(codings, links, orders)
-    # Protected rows are fitted twice, so errors add up. Stored faithful runs repeat their fit, which must not change.
-    is_protected = smooth or synthetic
-    links = [replace(link, cluster_factors=clustering.factors(link, keeps_shares=is_protected)) for link in links]
+    links = [replace(link, cluster_factors=clustering.factors(link)) for link in links]
     return Chain(codings, links, orders, clustering.clusters(rng))
 
 

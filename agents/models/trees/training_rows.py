@@ -5,12 +5,10 @@ from dataclasses import dataclass
 from typing import Any, final
 
 import numpy as np
-from numpy.typing import NDArray
 
-from ....games.metadata.grid import PRESENT, UNKNOWN, Cells, Grid
-from ..narrow_types import narrowed
+from ....games.metadata.grid import PRESENT, Cells, Grid
 from ..numerics import totals_by
-from ..protocol import Array, Indices, Source
+from ..protocol import Array, Source
 from ..sampling import row_weights
 
 _RECEIVED = 2.0
@@ -37,10 +35,6 @@ class WeightedRows:
     def __len__(self) -> int:
         return len(self.weights)
 
-    def equals(self, other: WeightedRows) -> bool:
-        """Returns whether both have the same cells and weights."""
-        return all(map(np.array_equal, (*self.cells, self.weights), (*other.cells, other.weights), strict=False))
-
     def select(self, rows: Any) -> WeightedRows:
         """Returns some of the rows."""
         return WeightedRows(self.cells.select(rows), self.weights[rows])
@@ -58,46 +52,11 @@ class WeightedRows:
         rows = list(firsts.values())
         return WeightedRows(self.cells.select(rows), np.bincount(first_of, self.weights)[rows].astype(np.float64))
 
-    def thinned(self, most: int) -> WeightedRows:
-        """Returns at most this many evenly spaced rows, with the same total weight."""
-        if len(self) <= most:
-            return self
-        rows = np.linspace(0, len(self) - 1, most).astype(np.int64)
-        weights = self.weights[rows]
-        return WeightedRows(self.cells.select(rows), weights * (self.weights.sum() / weights.sum()))
-
-    def know_all_columns(self, share: float) -> bool:
-        """Returns whether each column is known in at least this share of the rows."""
-        return all(np.count_nonzero(known) >= share * len(self) for known in self.cells.states.T != UNKNOWN)
-
     def class_weights(self, label: int, classes: int) -> Array:
         """Returns the total weight of the rows of each class, `[classes]`."""
         labelled = self.cells.states[:, label] == PRESENT
         labels = self.cells.values[:, label][labelled].astype(np.int64)
         return totals_by(labels, self.weights[labelled], classes)
-
-
-@final
-@dataclass(frozen=True, eq=False)
-class PackedRows:
-    """`WeightedRows` in the smallest exact types. A cell with a small integer takes 2 bytes instead of 16."""
-
-    values: NDArray[Any]
-    states: NDArray[Any]
-    weights: Array
-
-    @staticmethod
-    def of(rows: WeightedRows) -> PackedRows:
-        """Packs the rows."""
-        return PackedRows(narrowed(rows.cells.values), narrowed(rows.cells.states), rows.weights)
-
-    def cells(self, rows: Indices) -> Cells:
-        """Returns the cells of some rows. They are gathered column by column, as they are stored."""
-        return Cells(self.values.T.take(rows, 1).T.astype(np.float64), self.states.T.take(rows, 1).T.astype(np.int64))
-
-    def unpacked(self) -> WeightedRows:
-        """Returns all rows."""
-        return WeightedRows(self.cells(np.arange(len(self.weights))), self.weights)
 
 
 def joined(first: Cells, second: Cells) -> Cells:

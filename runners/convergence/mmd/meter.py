@@ -169,7 +169,7 @@ class DistanceMeter:
         is_models_own = all(spec.gossip.send is None for spec in specs)
         if is_compared.any() and is_models_own:
             self.first_error = math.sqrt(max((deviations**2).mean() - first.variance[is_compared].mean(), 0.0))
-        is_protected = is_compared & [spec._faithful is False for spec in specs]
+        is_protected = is_compared & [spec.release_kind == "protected" for spec in specs]
         if is_protected.any() and is_models_own:
             errors = (first.mean - self._anchors) * is_protected[:, None]
             noise = _noise_of(first.variance * is_protected)

@@ -116,10 +116,10 @@ def _floors(game: Game, prediction: Prediction, shares: Any) -> Any:
 def _learns_by_steps(spec: PlayerSpec) -> bool:
     """Returns whether a player's model reads the private rows at every move.
 
-    Exponential families, trees, mixtures and naive Bayes read the private rows only once.
+    An exponential family and a release read them only once.
     """
     model = spec.traits
-    return model is not None and tags_of(model.model_class).privacy != "release"
+    return model is not None and not spec.is_measured and tags_of(model.model_class).privacy != "release"
 
 
 _PRIVACY_FIGURES = (
@@ -151,7 +151,7 @@ def privacy_figures(game: Game | FleetGame, views: Sequence[PlayerView], *, chan
     if not isinstance(game, Game):
         return dict.fromkeys(_PRIVACY_FIGURES)
     specs = specs_of(game)
-    faithful = {"faithful": sum(bool(spec._faithful) for spec in specs) or None}
+    faithful = {"faithful": sum(spec.release_kind == "public" and not spec.commons for spec in specs) or None}
     if not has_private(game):
         return dict.fromkeys(_PRIVACY_FIGURES) | faithful
     private = [(view.privacy, spec) for view, spec in zip(views, specs, strict=True) if view.privacy is not None]

@@ -25,7 +25,7 @@ from typing import Literal
 import ray
 
 from ....agents.parts import require_parts
-from ....agents.releases import draws_secret_noise_in_play
+from ....agents.releases.secret import draws_secret_noise_in_play
 from ....games import Game
 from ....topology import GraphSequence, require_name
 from ...network.settings import Network, edges_of

@@ -195,7 +195,7 @@ class LocalExecutor:
         for player in players:
             player.learn(self._moves[player.name])
             if finish is not None:
-                when_done(player.model, finish)
+                when_done(player.model_as_is, finish)
 
     def _publish(self, players: Sequence[Player], loop: PlayerLoop | None) -> dict[Hashable, Move]:
         finish = None if loop is None else partial(loop.finish, "generating")
@@ -203,7 +203,7 @@ class LocalExecutor:
         for player in players:
             moves[player.name] = player.publish(self._moves[player.name])
             if finish is not None:
-                when_done(player.model, finish)
+                when_done(player.model_as_is, finish)
         return moves
 
 

@@ -87,12 +87,24 @@ def derive_settings(experiment: Experiment, graph: Any, specs: _Specs) -> Derive
         play |= _left_out_of(experiment, "play", every=every)
     derived = derived.with_values("play", **play).with_values("gossip", **gossip)
     derived = _with_options(derived, experiment, specs, recommended.options)
+    if recommended.passes_on and _may_pass_on(experiment):
+        derived = derived.with_values("model", sender="pass-on")
+        for player, entry in own.items():
+            if "sender" not in entry:
+                exceptions[player] = exceptions.get(player, {}) | {"sender": "generate"}
     derived = _with_players(derived, experiment, specs, exceptions, predictor)
 
     personal_kind = experiment.model.personal.kind if predictor is None else predictor.kind
     if personal_kind == ENSEMBLE or (predictor is not None and personal_kind != SAME):
         return derived.with_values("model", "personal", "options", **ensemble_options(experiment, specs, recommended))
     return derived.with_values("model", "personal", "options", **network_options(experiment, recommended))
+
+
+def _may_pass_on(experiment: Experiment) -> bool:
+    """A shared pool sends real rows, and passing rows on would undo stratified sampling."""
+    if "model.sender" not in left_out(experiment) or experiment.play.exchange != "data":
+        return False
+    return not experiment.commons and experiment.gossip.sampling == "independent"
 
 
 def _with_options(derived: DerivedSettings, experiment: Experiment, specs: _Specs, common: Options) -> DerivedSettings:
@@ -224,7 +236,6 @@ def recommendation(
     if has_own_kinds(model):
         return Recommendation()
     privacy = experiment.privacy
-    is_game = experiment.play.exchange == "data"
     summary = GameSummary(
         players=players,
         everyone=everyone,
@@ -233,8 +244,6 @@ def recommendation(
         is_built_in=model.kind in BLACK_BOXES,
         has_budget=privacy.has_budget,
         uses_recipe=privacy.uses_recipe,
-        # A shared pool sends real rows, and resampling would undo stratified sampling.
-        may_resample=is_game and not experiment.commons and experiment.gossip.sampling == "independent",
     )
     recommended = describe_player(players[0]).recommend(summary)
     kind = find_kind(model.kind, model.options)

@@ -94,9 +94,8 @@ class DerivedSettings:
                 make = partial(model.make, **options)
                 model = ModelFactory(make, model.traits, device=model.device, source=model.source)
             personal = self._personal(complete, player, spec)
-            spec = replace(
-                spec, samples=complete.play.samples, gossip=gossip, step=step, model=model, personal=personal
-            )
+            spec = replace(spec, samples=complete.play.samples, gossip=gossip, sender=complete.model.sender)
+            spec = replace(spec, step=step, model=model, personal=personal)
             players[player] = with_own_messages(spec, entry)
         return players
 

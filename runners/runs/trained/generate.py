@@ -116,7 +116,7 @@ def _source_of(run: Stored | Outcome) -> _Source:
     if not run.states or run.examiner is None:
         raise GenerationError("this outcome holds no models; play with keep_states=True, on a runner other than fleet")
     game = run.examiner.game
-    players = players_of(game, map(run.states.get, game.players))
+    players = players_of(game, map(run.states.get, game.players), run.seed)
     return _Source(players, table_columns(game), run.examiner.alphabets, caveats_on_rows(run))
 
 

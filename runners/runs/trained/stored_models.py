@@ -13,6 +13,7 @@ from ....agents import Commons, ExponentialFamilyModel, GenerativeModel
 from ....agents.garbage import allocating_in_bulk
 from ....agents.models.seeding import seeded_call, seeded_for
 from ....agents.parts import model_of
+from ....agents.player import restored_model
 from ....games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space, Variable, family_for
 from ....games.data.preprocessing.columns.gap_variables import without_gaps
 from ....games.game import specs_of
@@ -29,10 +30,11 @@ from ...experiments.sections.data.players import model_entries
 from ...experiments.sections.model.devices import on_present_devices
 from ...experiments.sections.player_names import node_named
 from ...storage.checkpoints import CheckpointStore, stores_in
+from ...storage.formats import checkpoint_settings, may_have_other_sites
 from ...storage.model_files import index_entry, state_of, write_index
 from ...storage.paths import RunPath
 from ..directory import MODELS, RunDirectoryError
-from ..outdated import refusal, stored_rules
+from ..outdated import outdated_experiment, refusal
 from .conditions import rows_given
 from .preprocessors import read_columns, read_preprocessors, require_same_columns
 from .synthetic import GenerationError
@@ -59,7 +61,7 @@ class StoredRun(Protocol):
 
 
 @allocating_in_bulk()
-def keep_models(run: Path, game: Game | FleetGame, last: Observation) -> None:
+def keep_models(run: Path, game: Game | FleetGame, last: Observation, seed: int) -> None:
     """Writes the index of `models/`, with each player's variables, and its model unless that has a file already.
 
     `last` is the last observation. It must hold the players' states or, for a fleet, their mean parameters.
@@ -73,7 +75,7 @@ def keep_models(run: Path, game: Game | FleetGame, last: Observation) -> None:
         elif (found := last._findings.get(player)) and found.generator is not None:
             state = found.generator
         else:
-            state = _model_state(last.states.get(player))
+            state = _model_state(spec, k, last.states.get(player), seed)
         players.append(
             {
                 "name": str(player),
@@ -81,6 +83,7 @@ def keep_models(run: Path, game: Game | FleetGame, last: Observation) -> None:
                 "space": spaces.setdefault(spec.variables, len(spaces)),
                 "label": stored_label(spec),
                 "commons": spec.commons,
+                "release": spec.release_kind,
                 "encoders": dict(spec.encoders),
                 **index_entry(run / MODELS, state),
             }
@@ -178,7 +181,7 @@ class StoredPlayer:
             yield rows_within_rules(draw, min(_AT_ONCE, rows - begun), self.condition or (), self.title, rng)
 
 
-def players_of(game: Game, states: Iterable[Any]) -> list[StoredPlayer]:
+def players_of(game: Game, states: Iterable[Any], seed: int) -> list[StoredPlayer]:
     """Returns the players of a game, given their states in the order of the graph."""
     specs = specs_of(game)
     return [
@@ -188,7 +191,7 @@ def players_of(game: Game, states: Iterable[Any]) -> list[StoredPlayer]:
             spec.owner,
             spec.variables,
             partial(model_of, spec),
-            _model_state(state),
+            _model_state(spec, k, state, seed),
             spec.label,
             spec.encoders,
         )
@@ -202,9 +205,13 @@ def player_named(name: Hashable, players: Sequence[StoredPlayer]) -> StoredPlaye
     return next(one for one in players if one.name == node)
 
 
-def _model_state(player_state: Mapping[str, Any] | None) -> Any:
-    """Returns the state of a player's model, or None if the player is absent or has learned nothing."""
-    return player_state["model"] if player_state is not None and player_state["ready"] else None
+def _model_state(spec: PlayerSpec, position: int, player_state: Mapping[str, Any] | None, seed: int) -> Any:
+    """Returns the state of a player's fitted model, or None if the player is absent or has learned nothing."""
+    if player_state is None or not player_state["ready"]:
+        return None
+    if player_state["model"] is None:
+        return restored_model(spec, player_state, seed=seed, index=position).state()
+    return player_state["model"]
 
 
 def _from_models(
@@ -252,7 +259,9 @@ def _new_model(
         label = entry["label"] if family.startswith("class-conditional-") else None
         return ExponentialFamilyModel(family_for(family, space, label=label, **experiment.model.options))
     label = entry["label"] if entry["label"] in space else None
-    model: GenerativeModel = model_factories(experiment, names, {k: Dataset("the run", space.empty(), label)})[0]()
+    (factory,) = model_factories(experiment, names, {k: Dataset("the run", space.empty(), label)})
+    given = model_entries(experiment, names).get(entry["name"], {}).get("release", experiment.model.release)
+    model: GenerativeModel = factory(entry.get("release") or PlayerSpec(model=factory, release=given).release_kind)
     return model
 
 
@@ -272,11 +281,10 @@ def _from_checkpoints(run: StoredRun) -> tuple[list[StoredPlayer], tuple[Column,
     if not states:
         remedy = f"run {run.path / 'experiment.yaml'}" if run.ended else f"resume {run.path}"
         raise GenerationError(f"{run.path} keeps no models; to create them, run: nashgossip {remedy}")
-    rules = stored_rules(run.folder / "experiment.yaml")
-    if rules is not None and (reason := rules.other_sites()):
-        raise GenerationError(refusal(run.path, reason))
-    # The rows only determine the variables of the models here, so none may be hidden if the models had all.
-    settings = ["data.observed={}", "data.missing={}"] if rules is not None and rules.has_all_variables else []
+    outdated = outdated_experiment(run.folder / "experiment.yaml")
+    if outdated is not None and may_have_other_sites(outdated):
+        raise GenerationError(refusal(run.path))
+    settings = [] if outdated is None else checkpoint_settings(outdated)  # The rows only determine the variables here.
     try:
         game = game_and_data(on_present_devices(load_stored(run.folder, settings, needs=GAME_INPUTS))[0])[0]
     except (OSError, ValueError) as error:
@@ -287,10 +295,10 @@ def _from_checkpoints(run: StoredRun) -> tuple[list[StoredPlayer], tuple[Column,
     try:
         require_same_columns(run.path, read_columns(run.folder, ()), table_columns(game))
     except RunDirectoryError:
-        if rules is None:
+        if outdated is None:
             raise
-        raise GenerationError(refusal(run.path, "its table was read under other rules")) from None
-    return players_of(game, map(states.get, range(len(game.players)))), table_columns(game)
+        raise GenerationError(refusal(run.path)) from None
+    return players_of(game, map(states.get, range(len(game.players))), run.experiment.seed), table_columns(game)
 
 
 def _newest_states(folder: RunPath) -> dict[int, Any]:

@@ -4,7 +4,7 @@ import dataclasses
 
 import numpy as np
 
-from nashgossip.agents.models.trees.release import private_rows
+from nashgossip.agents.releases.tables.marginals import private_rows
 from nashgossip.games import Gaussian, Privacy, Space, Variable
 from nashgossip.games.families import GaussianDiagonal
 from nashgossip.games.metadata.grid import Grid

@@ -11,7 +11,7 @@ import pytest
 import yaml
 from typer.testing import CliRunner
 
-from nashgossip.agents.releases import releases_of
+from nashgossip.agents.releases.secret import releases_of
 from nashgossip.games import privacy
 from nashgossip.games.privacy import PrivacyError
 from nashgossip.games.releases.secret_noise import SecretGenerator

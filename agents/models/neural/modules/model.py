@@ -128,7 +128,7 @@ class ModuleModel:
 
     _batches_classes = True
     model_tags = ModelTags(label=True, few_exchanges=True)
-    _model_description = Description(trains_on_release=True, takes_pixels=True, without_scores=_WITHOUT_SCORES)
+    _model_description = Description(takes_pixels=True, without_scores=_WITHOUT_SCORES)
 
     def __init__(
         self,

@@ -6,7 +6,7 @@ import warnings
 from collections.abc import Hashable
 from typing import Any
 
-from .....agents.releases import named_release
+from .....agents.releases.secret import named_release
 from .....games import Game, PlayerSpec
 from ..deployment import Deployment
 from ..session import RAY_START_S, call_where_players_live, ray_session
@@ -21,9 +21,9 @@ def draw_releases(game: Game, deployment: Deployment) -> None:
     The actors cannot do this, because a run stores all releases before any message depends on them.
     """
     undrawn = {
-        spec.release: player  # Players with one specification share its release.
+        spec.kept_release: player  # Players with one specification share its release.
         for player, spec in game.specs.items()
-        if spec.model is not None and spec.release is not None and spec.release.value is None
+        if spec.model is not None and spec.kept_release is not None and spec.kept_release.value is None
     }
     half = len(undrawn) / 2
     until = time.monotonic() + _SERIAL_S

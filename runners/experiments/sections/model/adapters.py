@@ -7,7 +7,7 @@ from inspect import Parameter, Signature
 from typing import Any
 
 from ..... import agents
-from .....agents.models.describing.description import COSTLY_ROWS, Description
+from .....agents.models.describing.description import COSTLY_ROWS
 from .....games import Space, model_traits
 from .....games.model_traits import ModelTags
 from .....topology._support.extras import is_instance
@@ -137,7 +137,5 @@ def _synthesizer_factory(make: Any) -> Any:
             space, make=lambda frame: make(**options), rows=rows, standardise=True, class_label=class_label
         )
 
-    vars(build).update(
-        model_tags=ModelTags(label=True, few_exchanges=True), _model_description=Description(trains_on_release=True)
-    )
+    vars(build)["model_tags"] = ModelTags(label=True, few_exchanges=True)
     return build

@@ -7,7 +7,6 @@ from typing import Any
 from .....agents import GenerativeModel, GeneratorWithClassifier
 from .....agents.models.describing.description import describe
 from .....agents.models.texts.text_judge import TextJudge
-from .....agents.models.wrapping.on_release import TrainedOnRelease
 from .....games import Dataset, GameError, Space, StepSize
 from .....games.data.preprocessing.conversion import unbounded
 from .....games.model_traits import ModelFactory, ModelTraits, building_on_cpu, declared_tags, is_accelerator
@@ -19,8 +18,13 @@ from .....topology._support.phrases import abridged
 from .....topology._support.values.mappings import without
 from ...experiment import ExperimentError
 from .bounds import public_bounds, require_fit_for_network
-from .kinds import PRIVATE_KINDS, KindFinder, ModelKind, find_kind, neural
-from .release import releaser_of
+from .kinds import KindFinder, ModelKind, find_kind, neural
+
+_MOVED = {
+    "faithful": "set model.release=public for public rows, or model.release=protected",
+    "resample": "set model.sender=pass-on, or model.sender=generate",
+}
+"""The remedies for options that belong to the stages of a player."""
 
 
 def black_box(
@@ -44,7 +48,7 @@ def black_box(
             gives the `kind` and `options` of a second model that generates the rows, so that the first only classifies.
         dataset: the data set whose variables are modelled.
         seed: the seed of the initial weights.
-        private: the arguments `privacy` and `plan` for differentially private training, or None.
+        private: the arguments `privacy` and `plan` for a model that spends a budget itself, or None.
         key: the experiment key of the options, for error messages.
         find: `find_kind`, or a cached form of it.
         spaces: the spaces of earlier calls whose data sets still exist. This call adds its own. Players that share one
@@ -57,8 +61,8 @@ def black_box(
     """
     chosen = find(kind, tuple(options))
     options = dict(options)
-    on_release = chosen.tags.privacy is None and describe(chosen.model).trains_on_release
-    bounds = options.pop("bounds", None) if on_release and not chosen.takes("bounds") else None
+    if not chosen.takes("bounds"):  # They are meant for the release.
+        options.pop("bounds", None)
     _require_known_options(chosen, options)
     second = None if chosen.takes("generator") else options.pop("generator", None)
     if second is not None:
@@ -74,7 +78,7 @@ def black_box(
         arguments["game_size"] = game_size
     space = _space(chosen, options, dataset, {} if spaces is None else spaces)
     arguments |= _label_argument(chosen, options, dataset.label if dataset.label in space else None)
-    if private is not None and not on_release:
+    if private is not None and chosen.tags.privacy is not None:
         arguments |= _privacy_arguments(chosen, options, private, dataset, space)
     if lacking := [f"{key}.{name}" for name in chosen.required if name not in arguments]:
         raise ExperimentError(
@@ -83,11 +87,7 @@ def black_box(
     is_undeclared = chosen.tags is not declared_tags(chosen.model) and not chosen.has_label_switch
     if is_undeclared and chosen.tags.label and options.get("variables") is None and dataset.label in space:
         space = _accepted_space(chosen, space, str(dataset.label), arguments)
-    factory = _factory(chosen, space, arguments)
-    if private is None or not on_release:
-        return factory
-    releaser = black_box(*releaser_of(dataset, space, bounds), seed, private=private)
-    return ModelFactory(partial(TrainedOnRelease, factory, releaser), device=factory.device)
+    return _factory(chosen, space, arguments)
 
 
 def judge_of(dataset: Dataset, *, is_private: bool) -> tuple[Any, str]:
@@ -199,12 +199,6 @@ def _privacy_arguments(
     kind: ModelKind, options: Mapping[str, Any], private: Mapping[str, Any], dataset: Dataset, space: Space
 ) -> dict[str, Any]:
     """Returns the argument `privacy`, and `plan` and `bounds` if the model takes them."""
-    if kind.tags.privacy is None:
-        hint = "" if kind.declared else ". If your model has an `accountant`, declare `privacy` in its `model_tags`"
-        raise PrivacyError(
-            f"model kind {kind.name!r} cannot learn with a privacy budget, expected an exponential family, "
-            f"{PRIVATE_KINDS}; use one of them, or set privacy.epsilon of the player to .inf{hint}"
-        )
     if not kind.takes("privacy"):
         raise PrivacyError(
             f"model kind {kind.name!r} cannot learn with a privacy budget, because its constructor has no argument "
@@ -256,6 +250,8 @@ def _require_known_options(kind: ModelKind, options: Mapping[str, Any]) -> None:
     if kind.takes_any_option:
         return
     for option in options:
+        if option in _MOVED and option not in kind.options:
+            raise ExperimentError(f"model {kind.name!r} has no option {option!r}; {_MOVED[option]}")
         require_name(f"option of model {kind.name!r},", option, ["variables", "generator", *kind.options])
 
 

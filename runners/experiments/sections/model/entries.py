@@ -19,7 +19,7 @@ from .kinds import find_kind
 
 type KindAndOptions = tuple[str, dict[str, Any]]
 
-ENTRY_KEYS = ("kind", "options", "personal", "publish", "samples", "balanced", "send", "receive")
+ENTRY_KEYS = ("kind", "options", "personal", "publish", "release", "sender", "samples", "balanced", "send", "receive")
 
 
 def generator_of(model: ModelSection, entry: Mapping[str, Any]) -> KindAndOptions:
@@ -49,7 +49,9 @@ def personal_models_of(experiment: Experiment) -> list[dict[str, Any]]:
 
 
 def with_own_messages(spec: PlayerSpec, entry: Mapping[str, Any]) -> PlayerSpec:
-    """Returns a player with the message size, the balancing and the functions that its entry gives."""
+    """Returns a player with the stages, the message size, the balancing and the functions that its entry gives."""
+    if stages := only(entry, ("release", "sender")):
+        spec = replace(spec, **stages)
     if "samples" in entry:
         spec = replace(spec, samples=entry["samples"])
     if own := only(entry, ("balanced", "send", "receive")):
@@ -100,14 +102,7 @@ def tags_in(experiment: Experiment) -> list[ModelTags]:
 
 def releases_gaussians(experiment: Experiment) -> bool:
     """Returns whether all generators spend a budget only on Gaussian mechanisms, as exponential families do."""
-    tags = _tags_by_kind(experiment)
-    for name, own in tags.items():
-        if own is None:
-            return False
-        description = describe(find_kind(name).model)
-        if not (description.trains_on_release if own.privacy is None else description.gaussian_release):
-            return False
-    return True
+    return all(tags is not None and tags.privacy is None for tags in _tags_by_kind(experiment).values())
 
 
 def takes_tokens(experiment: Experiment) -> bool:

@@ -1,17 +1,17 @@
 """The keys of the section `model`."""
 
-from typing import Any, Literal
+from typing import Any, Literal, get_args
 
 from pydantic import model_validator
 
+from .....games.model_traits import ReleaseKind
 from .....games.personal import ClassWeights, OwnRows, SourceWeights, Training
-from .....games.player_spec import MAX_ROWS
+from .....games.player_spec import MAX_ROWS, SenderKind
 from .....games.step_size import StepSize
 from .....topology._support.values.mappings import without
 from ....storage.model_cache import is_cached_name
 from ..data.keys import NO_DATA_SET, NOT_WITH_FAMILY
 from ..section import Conflict, Key, NoEffect, NoEffectInGame, Section, key, means_nothing
-from .kinds import built_in_description
 
 _NEEDS_FAMILY = Conflict(lambda s, e: not s.family, means_nothing("black boxes"))
 _NEEDS_SYNTHETIC = NoEffect(
@@ -26,6 +26,8 @@ _NEEDS_PERSONAL = NoEffectInGame(  # The kind may be derived.
     "no player has a personal model",
     "set model.personal.kind",
 )
+
+_PASSES_REAL_ROWS = "model.sender=pass-on would pass on the real rows that the pools in `commons` send; leave it out"
 
 _OF_ANY_MODEL = {"personal", "send", "receive"}
 """The keys of an entry of `model.players` that apply to exponential families too."""
@@ -105,13 +107,28 @@ class ModelSection(Section):
     )
     players: dict[str, dict[str, Any]] = key(
         {},
-        "`kind`, `options`, `publish` and `personal` by player. `personal: null` leaves a player without a "
-        "personal model. `samples` replaces `play.samples` for its messages, and `balanced`, `send` and `receive` "
-        "replace these keys of `gossip`.",
+        "`kind`, `options`, `release`, `sender`, `publish` and `personal` by player. `personal: null` leaves a "
+        "player without a personal model. `samples` replaces `play.samples` for its messages, and `balanced`, `send` "
+        "and `receive` replace these keys of `gossip`.",
         Conflict(
             lambda s, e: NOT_WITH_FAMILY.when(s, e) and any(own.keys() - _OF_ANY_MODEL for own in s.players.values()),
             NOT_WITH_FAMILY.error,
         ),
+    )
+    release: ReleaseKind | None = key(
+        None,
+        "What a generator [learns from](models.md#releases): `protected` stand-ins, the `real` rows, real rows that "
+        "are `public`, or stand-ins under a `budget`, which `privacy.epsilon` implies. The default generators get "
+        "`protected`, and others `real`.",
+        NOT_WITH_FAMILY,
+        label="release",
+    )
+    sender: SenderKind = key(
+        "generate",
+        "Whether players [`generate` their messages, or `pass-on`](models.md#senders) rows of their training mixture.",
+        NOT_WITH_FAMILY,
+        Conflict(lambda s, e: e.commons and s.sender == "pass-on", _PASSES_REAL_ROWS),
+        label="sender",
     )
     publish: list[str] | Literal["observed"] | None = key(
         None,
@@ -139,10 +156,6 @@ class ModelSection(Section):
         {},
         "Options of the model. Every kind accepts `variables` (the player's own and usually the label) and "
         "`generator` (a second model that generates the rows instead).",
-        Conflict(
-            lambda s, e: e.commons and s.options.get("resample") and built_in_description(s.kind).passes_rows_on,
-            "model.options.resample would pass on the real rows that the shared pools in `commons` send; leave it out",
-        ),
         parts={
             "rate": Key(label="learning rate"),
             "batch": Key(label="batch size", unit="rows"),
@@ -192,6 +205,10 @@ class ModelSection(Section):
             samples = entry.get("samples", 1)
             if type(samples) is not int or not 1 <= samples <= MAX_ROWS:
                 raise ValueError(f"players.{name}.samples is {samples!r}, expected a whole number from 1 to {MAX_ROWS}")
+            for part, choices in (("release", (None, *get_args(ReleaseKind))), ("sender", get_args(SenderKind))):
+                if entry.get(part, choices[0]) not in choices:
+                    expected = ", ".join(filter(None, choices))
+                    raise ValueError(f"players.{name}.{part} is {entry[part]!r}, expected one of {expected}")
             if not isinstance(entry.get("balanced", False), bool):
                 raise ValueError(f"players.{name}.balanced is {entry['balanced']!r}, expected true or false")
         return self

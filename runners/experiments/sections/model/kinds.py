@@ -201,9 +201,6 @@ _KINDS: dict[str, Callable[[], Any]] = {
 BLACK_BOXES = tuple(sorted(_KINDS))
 """The names of the built-in model kinds, other than `family`."""
 
-PRIVATE_KINDS = "dependency-network, flow, flow-matching, hvae, low-rank-mixture, naive-bayes, trees"
-"""The kinds that an error suggests for a privacy budget. Reading their tags would import torch."""
-
 
 def _load(name: str, options: Collection[str]) -> Any:
     if is_cached_name(name):

@@ -93,8 +93,8 @@ def with_new_noise(specs: Mapping[Any, PlayerSpec], seed: int) -> dict[Any, Play
     """
     renewed = dict(specs)
     for k, (player, spec) in enumerate(specs.items()):
-        if spec.release is not None:
-            renewed[player] = replace(spec, release=None)
+        if spec.kept_release is not None:
+            renewed[player] = replace(spec, kept_release=None)
         elif spec.privacy is not None and not spec.privacy.secret:
             renewed[player] = replace(spec, privacy=replace(spec.privacy, seed=_noise_seed(seed, k)))
     return renewed

@@ -3,8 +3,8 @@
 import numpy as np
 import pytest
 
-from nashgossip.agents.models.estimation.frame import Frame
-from nashgossip.agents.models.estimation.location import locate
+from nashgossip.agents.releases.estimation.frame import Frame
+from nashgossip.agents.releases.estimation.location import locate
 from nashgossip.games.privacy import noise_multiplier
 from nashgossip.games.releases.queries import Queries, gaussian_mechanism
 

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from nashgossip.agents.models.estimation.moments import noisy_classes, noisy_moments
+from nashgossip.agents.releases.estimation.moments import noisy_classes, noisy_moments
 from nashgossip.games.releases.queries import Queries, gaussian_mechanism
 
 

@@ -4,9 +4,9 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import LowRankMixtureModel, Source, check_model
-from nashgossip.agents.models.mixture.private.coordinates import Coordinates
-from nashgossip.agents.models.mixture.private.domain import Domain
-from nashgossip.agents.models.mixture.private.release import rows_for_clusters
+from nashgossip.agents.releases.arrays.budget.coordinates import Coordinates
+from nashgossip.agents.releases.arrays.budget.domain import Domain
+from nashgossip.agents.releases.arrays.budget.release import rows_for_clusters
 from nashgossip.games import Privacy, Space, Variable
 from nashgossip.games.privacy import PrivacyError, PrivacyWarning, noise_multiplier
 from nashgossip.games.releases.queries import Queries, gaussian_mechanism

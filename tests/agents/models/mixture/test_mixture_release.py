@@ -5,9 +5,9 @@ import pytest
 
 from nashgossip.agents import LowRankMixtureModel, Source
 from nashgossip.agents.models.accounting import PrivacyPlan
-from nashgossip.agents.models.mixture.private.clusters import SHARES
-from nashgossip.agents.models.mixture.private.domain import Domain
-from nashgossip.agents.models.mixture.private.release import adaptive_mixture, released_mixture
+from nashgossip.agents.releases.arrays.budget.clusters import SHARES
+from nashgossip.agents.releases.arrays.budget.domain import Domain
+from nashgossip.agents.releases.arrays.budget.release import adaptive_mixture, released_mixture
 from nashgossip.games import Privacy, Space, Variable
 from nashgossip.games.releases.queries import Queries
 

@@ -10,7 +10,7 @@ from sklearn.metrics import roc_auc_score
 from sklearn.neighbors import KNeighborsClassifier
 
 from nashgossip.agents import LowRankMixtureModel, Source, check_model
-from nashgossip.agents.models.mixture.protected.noise import noisy_covariance, noisy_mean
+from nashgossip.agents.releases.arrays.protected.noise import noisy_covariance, noisy_mean
 from nashgossip.agents.models.protocol import TooFewRowsError
 from nashgossip.games import Space, SpaceError, Variable
 from nashgossip.runners import run_experiment
@@ -217,7 +217,7 @@ def test_rare_categories_beside_an_array_are_not_generated():
 def test_many_pixels_give_the_same_mixture_in_single_precision(monkeypatch):
     rows = rows_of((255 * gaussian_filter(np.random.default_rng(0).random((300, 8, 8)), (0, 1, 1))).round() / 255)
     double = fitted(rows).generate(500, np.random.default_rng(0))["x"]
-    monkeypatch.setattr("nashgossip.agents.models.mixture.protected.coding._MOST_DOUBLES", 0)
+    monkeypatch.setattr("nashgossip.agents.releases.arrays.protected.coding._MOST_DOUBLES", 0)
     single = fitted(rows).generate(500, np.random.default_rng(0))["x"]
     assert np.abs(single - double).max() <= 1.001 / 255  # A value may be rounded to the next grey level.
 

@@ -6,7 +6,7 @@ import pytest
 
 from nashgossip.agents import Source, TreeModel, check_model
 from nashgossip.agents.models.checkpoints import checkpoint_of, restore
-from nashgossip.agents.models.trees.release import private_rows
+from nashgossip.agents.releases.tables.marginals import private_rows
 from nashgossip.games import Dataset, Privacy, Space, Variable
 from nashgossip.games.metadata.grid import EMPTY, UNKNOWN, Cells, Grid
 from nashgossip.games.privacy import noise_multiplier

@@ -1,0 +1,1 @@
+"""The stand-ins for the rows of a table."""

@@ -52,6 +52,6 @@ timings:
   python benchmarks/timing/features.py --scales 10: 9.5 16.1 33.7 2.9 1.1 14.1 1.7 19.4 30.1 55.9 6.6 4.0 25.7 4.1 20.7 94.7 210.6 18.4 5.3 65.4 3.5 60
   python benchmarks/timing/forks.py --moves 40 --whole 1 --models module: 27 31
   python benchmarks/timing/forks.py --moves 240 --whole 1 --models trees: 38 44
-  python benchmarks/cluster/sleeping_players.py: 92 82 94 88 65 44
-  python benchmarks/cluster/sleeping_players.py --modes simulated --sizes equal --players-per-core 16: 87
+  python benchmarks/cluster/many_cores.py: 8.1 5.1 7.7 5.0 9.9 6.8 8.3 6.1
+  the games and the loop that the section on a GPU describes: 0.37 0.47 0.35 0.53
 constants: 5 1.47 29

@@ -100,8 +100,8 @@ class ModuleModel:
         seed: the seed of the initial weights.
         device: `auto`, `cpu`, `cuda`, …. `auto` selects a CUDA device if there is one and the module works on it.
         threads: the number of threads per CPU operation.
-        stacked: whether modules on the CPU may be computed together, if that is safe. 16 or more small ones then run as
-            one stacked network, and large ones in parallel threads.
+        stacked: whether modules may be computed together, if that is safe. 16 or more then run as one stacked
+            network. On the CPU, large ones run in parallel threads instead.
         game_size: the number of players, which an experiment supplies. Below 16, a small module is never stacked, and
             keeps torch's random numbers.
         tries: whether the constructor tries other instances of the module on noise, and discards them.

@@ -53,7 +53,7 @@ def main():
     parser.add_argument("--actors", type=int)
     given = parser.parse_args()
     data, label = table() if given.data == "table" else images()
-    settings = {"play.moves": 3, "play.samples": 500, "model.options.resample": False, "after_play": []}
+    settings = {"play.moves": 3, "play.samples": 500, "model.sender": "generate", "after_play": []}
     settings |= engine_settings(given.clock, given.actors)
     graph = nx.random_regular_graph(4, PLAYERS, seed=0)
     with tempfile.TemporaryDirectory() as folder:

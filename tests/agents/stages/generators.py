@@ -1,8 +1,17 @@
-"""Generators of users, for the tests of the stages."""
+"""Generators and a function of users, for the tests of the stages."""
 
 import numpy as np
 import pandas as pd
 import torch
+
+
+RECEIVED = []
+"""The sender, the receiver, the move and the rows of each message that `keep` has seen in this process."""
+
+
+def keep(context):
+    RECEIVED.append((context.sender, context.player, context.move, context.rows))
+    return context.rows
 
 
 class Normal:

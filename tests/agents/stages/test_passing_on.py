@@ -5,8 +5,9 @@ from functools import partial
 import numpy as np
 import pytest
 
-from nashgossip.agents import Message, Neighbour, Player, TreeModel
-from nashgossip.games import ModelTags, PlayerSpec, Space, Variable
+from nashgossip.agents import LowRankMixtureModel, Message, Player, TreeModel
+from nashgossip.agents.edges import Neighbour
+from nashgossip.games import ModelTags, PlayerSpec, Privacy, Space, Variable
 from nashgossip.games.player_spec import Stream
 
 from ...stored_states import through_store
@@ -25,7 +26,7 @@ class Counting(TreeModel):
 
 def rows(centre, n, space=SPACE):
     rng = np.random.default_rng(centre)
-    return space.batch({name: rng.normal(centre, 1, n) for name in space.names})
+    return space.batch({name: rng.normal(centre if name == "x" else 0, 1, n) for name in space.names})
 
 
 def new_player(received=SPACE, samples=100, **settings):
@@ -96,4 +97,17 @@ def test_the_declared_variance_is_that_of_the_messages():
     rng = np.random.default_rng(0)
     messages = np.array([pool.draw(150, rng)[0]["z"] for _ in range(1000)])
     found = messages.mean(axis=1).var() * 150 / messages.var()
-    assert found == pytest.approx(pool.variance_of_mean(150), rel=0.3)
+    assert found == pytest.approx(pool.variance_of_mean(150), rel=0.15)
+
+
+def test_arrays_under_a_budget_keep_the_mean_of_the_mixture():
+    space = Space((Variable("x", "real", (3,), low=-9, high=9),))
+    private, received = (space.batch({"x": np.random.default_rng(k).normal(k, 1, (500, 3))}) for k in (0, 2))
+    model = partial(LowRankMixtureModel, space)
+    spec = PlayerSpec(model=model, data=private, samples=50, sender="pass-on", privacy=Privacy(8, seed=0))
+    player = Player("a", model(), spec, seed=0, index=0)
+    player.connect(0.0, {"b": Neighbour(1.0, space)}, {"b": space})
+    player.open()
+    player.receive(Message.of(received, sender="b", sequence=0))
+    sent = player.move().messages["b"].checked(space, 50)
+    np.testing.assert_allclose(sent["x"].mean(axis=0), received["x"].mean(axis=0), atol=0.01)

@@ -8,10 +8,10 @@ import pytest
 
 import nashgossip as ng
 from nashgossip.agents import EmpiricalModel, Player
-from nashgossip.games import Dataset, Gossip, PlayerSpec, Space, Variable
+from nashgossip.games import Dataset, Gossip, ModelTags, PlayerSpec, Space, Variable
 from nashgossip.games.space import with_groups
 
-from .generators import Memorising, Remembering
+from .generators import RECEIVED, Memorising, Remembering, keep
 
 SHORT = {"play.moves": 2, "play.samples": 40, "play.measure": 0, "data.holdout": 0, "data.test_share": 0}
 SHORT |= {"gossip.encoding": "plain", "play.runner": "rounds", "after_play": []}
@@ -105,6 +105,8 @@ def test_a_table_row_is_a_copy_if_it_reads_the_same():
 class ByClass(EmpiricalModel):
     """It copies the images of class 0, and invents those of class 1."""
 
+    model_tags = ModelTags(label=True)
+
     def class_shares(self):
         return np.array([0.5, 0.5])
 
@@ -123,15 +125,10 @@ def test_a_balanced_message_leaves_out_a_class_that_has_only_copies():
 
 
 def received_images(data, kind, options, out, **settings):
-    kept = []
-
-    def keep(context):
-        kept.append(context.rows["x"])
-        return context.rows
-
+    RECEIVED.clear()
     settings |= {"model.kind": kind, "model.options": {"steps": 2, "batch": 8, **options}, "gossip.receive": keep}
     run = ng.run_data(data, player="site", graph="ring", settings=SHORT | settings, out=out, progress=False)
-    return run, np.concatenate(kept or [np.empty((0, 4, 4))])
+    return run, np.concatenate([np.empty((0, 4, 4)), *(rows["x"] for *_, rows in RECEIVED)])
 
 
 def copies_among(sent, private):

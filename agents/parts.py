@@ -15,13 +15,14 @@ The players and engines reach optional features only through this module. A buil
 asks for it, so a process loads only what its players use.
 """
 
+from collections.abc import Callable
 from functools import partial
 from typing import Any, Protocol, cast
 
 from ..games import Game, GameError, PlayerSpec
 from ..games.adversaries import Flooder
 from ..games.checks.personal_scope import has_personal
-from ..games.model_traits import ModelFactory, ReleaseKind
+from ..games.model_traits import ModelFactory, ReleaseKind, tags_of
 from ..games.personal import is_continual
 from ..games.player_spec import MAX_ROWS
 from .exchange.interface import Exchanger, Participant
@@ -92,11 +93,13 @@ def model_of(spec: PlayerSpec, key: tuple[int, ...] = (0,), release: ReleaseKind
 
         return Commons(spec.variables, spec.family)
     if isinstance(spec.model, ModelFactory):
-        make = partial(spec.model, release or spec.release_kind)
+        make: Callable[[], GenerativeModel] = spec.model
+        if tags_of(spec.model.source).options_by_release:
+            make = partial(spec.model, release or spec.release_kind)
         # With a budget of its own, a constructor may take the seed of its noise from the global generators.
         spends_budget = spec.private is not None and not spec.is_measured
         is_seeded = not (is_built_in(spec.model.source) or spends_budget)
-        model: GenerativeModel = seeded_result(seed_of(*key), make) if is_seeded else make()
+        model = seeded_result(seed_of(*key), make) if is_seeded else make()
         if accountant_of(model) is None:
             return model
         from .releases.secret import with_own_release

@@ -347,6 +347,7 @@ class ModelFactory:
         self.make = make
         self.source = source or getattr(make, "func", make)
         self._device = device
+        self._built_class: type | None = None
         self.like: ModelFactory | None = None  # A factory that differs only in its seed, and so has the same traits.
         if traits is not None:
             self.__dict__["traits"] = traits
@@ -360,7 +361,16 @@ class ModelFactory:
             options = without(tags_of(self.source).options_by_release.get(release, {}), *given)
         if BUILDING_ON_CPU.get() and is_accelerator(given.get("device")):
             options["device"] = "cpu"  # A user's model does not consult `BUILDING_ON_CPU`.
-        return make(**options)
+        model = make(**options)
+        self._built_class = type(model)
+        return model
+
+    @property
+    def default_release(self) -> ReleaseKind:
+        """The `ModelTags.release` of the models. For a function without tags, it is that of the class that it builds."""
+        if isinstance(self.source, type) or declared_tags(self.source) is not None:
+            return tags_of(self.source).release
+        return tags_of(self._built_class or self.model_class).release
 
     @property
     def device(self) -> str | None:

@@ -355,11 +355,7 @@ class PlayerSpec:
             return "public"
         if self.release not in (None, "budget"):
             return self.release
-        if not isinstance(self.model, ModelFactory):
-            return "real"
-        # A pair of models has the release of its generator, and a function that of the model which it builds.
-        declared = tags_of(self.model.source).release
-        return tags_of(self.model.model_class).release if declared == "real" else declared
+        return self.model.default_release if isinstance(self.model, ModelFactory) else "real"
 
     @property
     def is_measured(self) -> bool:

@@ -16,13 +16,16 @@ from ...mailbox import Mailbox, Received
 from ...messages import Message
 from ...models.protocol import ModelError, Source, State, contributing
 from ...sender import Generate, Generated, Move, Speaker
-from ...sending.withholding import SILENCED
+from ...sending.withholding import WITHHELD
 from ...streams import stream
 from ..interface import Exchanger, Participant, ReceivedRows
 from .functions import MessageFunction
 from .mixture import training_mixture
 from .private_rows import PRIVATE_ROWS
 from .stages import message_rows, train, unsent_rows
+
+_MANY_COPIES = 0.1
+"""The copies, as a share of one message, from which the messages of a player are no longer forecast."""
 
 
 @final
@@ -109,7 +112,9 @@ class BestResponse(Exchanger):
     def forecast(self, player: Participant) -> Forecast:
         """Returns the receivers and sizes of all later messages, as soon as the model can generate rows."""
         work = self.next_work(player)
-        if self._generator(player) is None or SILENCED in player.mailbox.counts:
+        # A message that has only copies is not sent. That may happen to a player that has generated many.
+        may_be_silent = player.mailbox.counts.get(WITHHELD, 0) >= _MANY_COPIES * player.spec.samples
+        if self._generator(player) is None or may_be_silent:
             return Forecast(work)
         spec = player.spec
         weights = weight_bytes(player.model_as_is) if spec.balanced else 0

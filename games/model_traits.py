@@ -367,7 +367,7 @@ class ModelFactory:
 
     @property
     def default_release(self) -> ReleaseKind:
-        """The `ModelTags.release` of the models. For a function without tags, it is that of the class that it builds."""
+        """The `ModelTags.release` of the models. A function without tags has that of the class that it builds."""
         if isinstance(self.source, type) or declared_tags(self.source) is not None:
             return tags_of(self.source).release
         return tags_of(self._built_class or self.model_class).release

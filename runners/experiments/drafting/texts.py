@@ -27,40 +27,56 @@ _LONGEST_ROW = 4000
 _MOST_BYTES = 100_000_000
 """A row grows beyond the usual bytes only to keep the longest text whole, and only within these limits."""
 
+_PRIVATE_ROW = 500
+"""The bytes of a row under a privacy budget, where no text may decide them."""
+
 
 def choose_texts(keys: dict[str, Any], given: Mapping[str, Any], *, private: bool) -> list[str]:
     """Adds the keys that read texts to the drafted section `data`, and returns notes. `given` has the user's keys.
 
+    If a player has a privacy budget, as `private` states, the keys do not depend on the lengths of the texts. Long
+    texts are then cut, because ε covers one row.
+
     Raises:
-        ExperimentError: files hold no texts, texts would be cut or become categories, or a player has a privacy budget.
+        ExperimentError: files hold no texts, or texts would be cut or become categories.
     """
     data = {**keys, **given, **given.get("options", {})}
     entries = list(keys.get("players", {}).values()) or [keys]
     choose = _choose_unit if keys["source"] == "text" else _choose_columns
-    notes = choose(keys, data, entries)
-    if notes and private:
-        raise ExperimentError("the data are texts, which no default generator can learn with epsilon; leave it out")
+    notes = choose(keys, data, entries, private=private)
+    if notes and private and "length" not in data:
+        keys.setdefault("options", {})["length"] = _PRIVATE_ROW
+        notes.append(f"assumed: under a privacy budget, texts are cut at {_PRIVATE_ROW} bytes (data.options.length)")
     return notes
 
 
-def _choose_unit(keys: dict[str, Any], data: dict[str, Any], entries: list[dict[str, Any]]) -> list[str]:
-    """Makes each text file a row, or else each line. The reader splits those that are longer than a row."""
+def _choose_unit(
+    keys: dict[str, Any], data: dict[str, Any], entries: list[dict[str, Any]], *, private: bool
+) -> list[str]:
+    """Makes each text file a row, or else each line. Without a budget, those that are longer than a row are split."""
     frames = [text_table(entry["file"], None, data.get("encoding")).frame for entry in entries]
     texts = [normalised(text) for frame in frames for text in frame["text"]]
     folders = sum(frame["file"].map(dirname).nunique() for frame in frames)
-    are_documents = len(texts) >= FEWEST_DOCUMENTS * folders and fmean(map(len, texts)) < _LONGEST_DOCUMENT
+    are_short = private or fmean(map(len, texts)) < _LONGEST_DOCUMENT
+    are_documents = len(texts) >= FEWEST_DOCUMENTS * folders and are_short
     by = data.get("by", "text" if are_documents else "line")
     pieces = [piece for text in texts for piece in pieces_of(text, by, _USUAL_ROW)]
     unit = "file" if by == "text" else by
     if "by" not in data and not is_texts(pieces):
         problem = f"the {unit}s of {entries[0]['file']} are no texts: {TEXT_RULE}"
         raise ExperimentError(Note(problem, "; save a table as CSV, or play them with ", Remedy("data.options.by", by)))
-    length, _ = _row_length(pieces)
-    keys.setdefault("options", {}).update(by=by, length=length)
+    options = keys.setdefault("options", {})
+    options["by"] = by
+    if not private:
+        options["length"], _ = _row_length(pieces)
+    elif by != "length":
+        options["long"] = "cut"
     return [f"assumed: each {unit} is one text"]
 
 
-def _choose_columns(keys: dict[str, Any], data: dict[str, Any], entries: list[dict[str, Any]]) -> list[str]:
+def _choose_columns(
+    keys: dict[str, Any], data: dict[str, Any], entries: list[dict[str, Any]], *, private: bool
+) -> list[str]:
     """Reads a column of texts as bytes in each table that has no other feature."""
     import pandas as pd
 
@@ -85,7 +101,7 @@ def _choose_columns(keys: dict[str, Any], data: dict[str, Any], entries: list[di
         tests = [entry["test"] for entry in (data, *group) if "file" in (entry.get("test") or ())]
         for table in (*tables, *(feature_cells(data | test) for test in tests)):
             texts += filter(None, map(normalised, strings_in(table.frame.get(column))))
-    if texts and "length" not in data:
+    if texts and not private and "length" not in data:
         length, longest = _row_length(texts)
         if longest > length:
             raise ExperimentError(

@@ -92,6 +92,8 @@ def _built(personal: Personal, space: Space, label: str | None, seed: int, colum
     if kind == ENSEMBLE:
         is_hashed = options.pop("hashed", False) and any(map(is_text, space))
         kind = TextClassifier if is_hashed else ensemble_for(space, label)
+        if is_hashed:
+            options.pop("noisy", None)
     elif isinstance(kind, str):
         from ..models.neural.classification.cnn import cnn
         from ..models.neural.classification.mlp import mlp

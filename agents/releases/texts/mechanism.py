@@ -41,7 +41,7 @@ class NoisyNgrams:
 
     Noisy counts decide which classes the player has; texts without a label form one more class. Each class gets a
     histogram of its lengths, and the counts of `noisy_ngrams`. A text belongs to one class, so classes do not divide
-    the budget. For the noise multiplier σ, the n-grams have two bytes in a class of fewer than 64σ texts, and one more
+    the budget. For the noise multiplier σ, the n-grams have two bytes in a class of fewer than 128σ texts, and one more
     for each doubling, up to six. A row without a text contributes nothing.
 
     Source: Chen, Acs & Castelluccia, *Differentially Private Sequential Data Publication via Variable-Length N-Grams*,
@@ -82,7 +82,7 @@ class NoisyNgrams:
             chosen = (classes == k) & (lengths > 0)
             histogram = queries.counts(bins[chosen], len(self._length_edges) - 1, _FOR_LENGTHS)
             is_clear = histogram > _CLEAR_LENGTH * queries.deviation(_FOR_LENGTHS)
-            order = int(np.clip(math.log2(sizes[k] / queries.sigma) - 3, _LOWEST_ORDER, _HIGHEST_ORDER))
+            order = int(np.clip(math.log2(sizes[k] / queries.sigma) - 4, _LOWEST_ORDER, _HIGHEST_ORDER))
             ngrams, counts, threshold = noisy_ngrams(texts[chosen], order, queries.part(queries.left))
             if len(ngrams) and is_clear.any():
                 chain = {"ngrams": ngrams, "counts": counts, "threshold": threshold}

@@ -15,7 +15,7 @@ _BASE = 256
 _START = ord(" ")
 """The byte before each text, which therefore starts like any word."""
 
-_CLEAR = 3.5
+_CLEAR = 3.0
 """The number of standard deviations by which a noisy count must exceed 0."""
 
 _LOWEST_THRESHOLD = 1.5

@@ -6,6 +6,7 @@ from typing import Any
 from ....topology._support.notes import has_kind
 from ....topology._support.phrases import abridged
 from ...metadata.inferences import Inference, of_columns
+from ...variables.variable import is_text
 from ..dataset import Dataset
 from ..spec import OWN_FILES, DataSpec, Source
 
@@ -37,6 +38,12 @@ def _of_variables(dataset: Dataset, source: Source, spec: DataSpec) -> Iterator[
         columns = [column for column in dataset.columns if not (spec.chosen and column.name == dataset.label)]
         standardised = spec.preprocessing.standardises or source.kind == "census"
         yield from of_columns(columns, standardised=standardised, chosen=bool(spec.chosen))
+        if texts := tuple(v.name for v in space if is_text(v)):
+            yield Inference(
+                "the choice of {} as the column of texts, if the run has assumed it from the private rows",
+                "name it in data.columns and data.encoders",
+                texts,
+            )
         # A column of paths or texts is recognised by its filled cells, so a single one decides.
         names = [v.name for v in space if v.shape and dataset.gaps is not None and dataset._having(v.name).sum() <= 1]
     else:

@@ -138,8 +138,7 @@ def _needs_classifier(experiment: Experiment, specs: Mapping[Hashable, PlayerSpe
     # Under a privacy budget, a run gets none unless it asks, because it would store a model of the private rows.
     if experiment.privacy.has_budget or merges_parameters(experiment.play.exchange):
         return False
-    with_texts = [spec for spec in specs.values() if _have_texts([spec])]
-    if not _suits_default_predictor(experiment) or not all(describe_player(spec).takes_texts for spec in with_texts):
+    if not _suits_default_predictor(experiment) or not _texts_get_classifier(specs.values()):
         return False
     defaults = default_players(experiment, specs)
     labelled = [player for player, spec in specs.items() if spec.label in spec.variables.names and not spec.commons]
@@ -163,7 +162,7 @@ def _predictor_of_recipe(experiment: Experiment, players: Mapping[Hashable, Play
     label = names.pop() if len(names) == 1 else None
     if label is not None and not all(_can_predict(spec, label) for spec in players.values()):
         label = None
-    if label is not None and not _have_texts(players.values()) and experiment.model.family is None:
+    if label is not None and _texts_get_classifier(players.values()) and experiment.model.family is None:
         return Predictor(ENSEMBLE, label, frozenset(players), unlabelled)
     copied = frozenset(players).difference(on_release)
     return Predictor(SAME, label, copied, tuple(on_release)) if copied else None
@@ -183,6 +182,10 @@ def _suits_default_predictor(experiment: Experiment) -> bool:
 
 def _have_texts(players: Collection[PlayerSpec]) -> bool:
     return any(is_text(variable) for spec in players for variable in spec.variables)
+
+
+def _texts_get_classifier(players: Collection[PlayerSpec]) -> bool:
+    return all(describe_player(spec).takes_texts for spec in players if _have_texts([spec]))
 
 
 def _lacks_label(spec: PlayerSpec) -> bool:

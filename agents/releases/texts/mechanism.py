@@ -83,9 +83,9 @@ class NoisyNgrams:
             histogram = queries.counts(bins[chosen], len(self._length_edges) - 1, _FOR_LENGTHS)
             is_clear = histogram > _CLEAR_LENGTH * queries.deviation(_FOR_LENGTHS)
             order = int(np.clip(math.log2(sizes[k] / queries.sigma) - 4, _LOWEST_ORDER, _HIGHEST_ORDER))
-            ngrams, counts, threshold = noisy_ngrams(texts[chosen], order, queries.part(queries.left))
+            ngrams, counts, deviation = noisy_ngrams(texts[chosen], order, queries.part(queries.left))
             if len(ngrams) and is_clear.any():
-                chain = {"ngrams": ngrams, "counts": counts, "threshold": threshold}
+                chain = {"ngrams": ngrams, "counts": counts, "deviation": deviation}
                 measured.append({"class": k, "size": float(sizes[k]), "lengths": histogram * is_clear, **chain})
         return measured
 
@@ -98,7 +98,7 @@ class NoisyNgrams:
             shares = one["lengths"] / one["lengths"].sum()
             bins = rng.choice(len(shares), math.ceil(total / len(measured)), p=shares)
             lengths = rng.integers(self._length_edges[bins], self._length_edges[bins + 1])
-            rows = sample_chain(one["ngrams"], one["counts"], one["threshold"], lengths, rng)
+            rows = sample_chain(one["ngrams"], one["counts"], one["deviation"], lengths, rng)
             texts = list(filter(None, map(str.strip, readable_texts(rows))))
             values: dict[str, Any] = {self._text.name: encode_texts(texts, self._text.size)}
             if task.label is not None and one["class"] != self._unlabelled:

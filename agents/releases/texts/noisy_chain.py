@@ -33,7 +33,8 @@ def noisy_ngrams(texts: NDArray[np.int32], order: int, queries: Queries) -> tupl
     thus follows from earlier answers alone.
 
     Returns:
-        The n-grams that passed, in ascending order, `[m]`; their noisy counts, `[m]`; and the threshold.
+        The n-grams that passed, in ascending order, `[m]`; their noisy counts, `[m]`; and the standard
+        deviation of the noise.
     """
     deviation = queries.deviation(1 / order)
     threshold = max(_CLEAR * deviation, _LOWEST_THRESHOLD)
@@ -56,11 +57,11 @@ def noisy_ngrams(texts: NDArray[np.int32], order: int, queries: Queries) -> tupl
             alphabet = domain[passed]
         domain = (domain[passed, None] * _BASE + alphabet).ravel()
         found = np.roll(found, 1) * _BASE + characters
-    return np.concatenate(ngrams), np.concatenate(counts), threshold
+    return np.concatenate(ngrams), np.concatenate(counts), deviation
 
 
 def sample_chain(
-    ngrams: Indices, counts: Array, threshold: float, lengths: Indices, rng: np.random.Generator
+    ngrams: Indices, counts: Array, deviation: float, lengths: Indices, rng: np.random.Generator
 ) -> NDArray[np.uint8]:
     """Samples rows of bytes with the given lengths from a result of `noisy_ngrams`, `[n, longest]`.
 
@@ -73,7 +74,7 @@ def sample_chain(
     table[0] /= table[0].sum()
     for k in range(1, len(contexts)):
         shorter = contexts[k] % _BASE ** (_length(contexts[k]) - 1)
-        table[k] = _backed_off(table[k], table[_longest_suffixes(contexts, np.array([shorter]))[0]], threshold)
+        table[k] = _backed_off(table[k], table[_longest_suffixes(contexts, np.array([shorter]))[0]], deviation)
     sums = table.cumsum(axis=1)[:, :-1]
 
     rows = np.zeros((len(lengths), lengths.max()), np.uint8)
@@ -96,14 +97,14 @@ def _clipped_counts(found: Indices, owners: Indices, domain: Indices) -> Array:
     return np.bincount(cells, counts / norms[texts], len(domain)).astype(np.float64)
 
 
-def _backed_off(counts: Array, shorter: Array, threshold: float) -> Array:
+def _backed_off(counts: Array, shorter: Array, deviation: float) -> Array:
     """Returns the probabilities of the next byte, given its counts and its probabilities after a shorter context.
 
-    A byte without a count gets the one that the shorter context predicts, as far as that could have gone unnoticed.
+    A byte without a count gets the one that the shorter context predicts, as far as the noise could have hidden it.
     """
     has_count = counts > 0
     predicted = shorter * counts.sum() / shorter[has_count].sum()
-    filled = np.where(has_count, counts, np.minimum(predicted, threshold / 4))
+    filled = np.where(has_count, counts, np.minimum(predicted, deviation / 2))
     return np.asarray(filled / filled.sum())
 
 

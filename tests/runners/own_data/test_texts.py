@@ -138,11 +138,6 @@ def test_a_few_files_of_lines_are_sites_unless_they_are_tables():
     assert models(written({"a.txt": table, "b.txt": table})) == [("TreeModel", "age", "label")] * 2
 
 
-def test_a_privacy_budget_is_refused():
-    with pytest.raises(ExperimentError, match="epsilon"):
-        ng.run_data(COAST, epsilon=4)
-
-
 WORDS = [text.replace(" ", "") for text in COAST]
 
 
@@ -166,7 +161,8 @@ def test_too_few_texts_are_refused_with_the_number_needed(data):
 
 def leak_sentence(texts, order):
     sites = {"a": texts[::2], "b": texts[1::2]}
-    run = ng.run_data(sites, settings={**SMALL, "model.options": {"order": order, "faithful": True}}, progress=False)
+    settings = {**SMALL, "model.options": {"order": order}, "model.release": "public"}
+    run = ng.run_data(sites, settings=settings, progress=False)
     return run.summary["leak"]["sentence"]
 
 

@@ -52,13 +52,13 @@ def test_the_order_is_low_for_random_letters_even_if_they_are_repeated_and_highe
     rng = np.random.default_rng(0)
     letters = ["".join(rng.choice(list("abcdef"), 30)) for _ in range(100)]
     repeated = TEXTS.batch({"text": encode_texts(letters * 5, LENGTH)})
-    assert trained(Source(repeated, 1.0, own=True), space=TEXTS, faithful=True).state()["orders"].tolist() == [3]
-    assert trained(Source(rows([1] * 200), 1.0, own=True), faithful=True).state()["orders"][1] > 3
+    assert trained(Source(repeated, 1.0, own=True), space=TEXTS).state()["orders"].tolist() == [3]
+    assert trained(Source(rows([1] * 200), 1.0, own=True)).state()["orders"][1] > 3
 
 
 def test_texts_without_a_label_count_for_their_likeliest_class():
     unlabelled = Source(rows([1] * 20, seed=1).restrict(TEXTS), 0.5, own=True)
-    model = trained(unlabelled, Source(rows([0, 1] * 20), 0.5, own=False), faithful=True)
+    model = trained(unlabelled, Source(rows([0, 1] * 20), 0.5, own=False))
     np.testing.assert_allclose(model.class_shares(), [0.25, 0.75, 0])
 
 

@@ -1,14 +1,17 @@
-"""The default generator of texts does not generate a string that few private texts have."""
+"""A generator that learns from protected texts does not generate a string that few private texts have."""
 
+from functools import partial
 from pydoc_data.topics import topics
 
 import numpy as np
 import pytest
 
 from nashgossip.agents import Source
-from nashgossip.agents.models.protocol import TooFewRowsError
-from nashgossip.agents.releases.texts.substitutes import substitutes
 from nashgossip.agents.models.texts.text_model import TextNgramModel
+from nashgossip.agents.releases.stage import Release
+from nashgossip.agents.releases.task import Task
+from nashgossip.agents.releases.texts.protected import protected_texts
+from nashgossip.agents.releases.texts.substitutes import substitutes
 from nashgossip.games import Space, Variable
 from nashgossip.games.metadata.texts import text_variable
 from nashgossip.games.space import with_groups
@@ -22,10 +25,19 @@ def batch(texts):
     return TEXTS.empty().replace(text=texts)
 
 
-def generated(*sources, **options):
-    model, rng = TextNgramModel(TEXTS, **options), np.random.default_rng(0)
-    model.learn(sources, rng)
-    return model.generate(500, rng)
+def protected(*sources, space=TEXTS, label=None):
+    rows = sum(len(source.batch) for source in sources if source.own)
+    return Release(partial(protected_texts, Task(space, label, None, rows, 500))).applied(list(sources))
+
+
+def trained(*sources, space=TEXTS, label=None):
+    model = TextNgramModel(space, label=label, **TextNgramModel.model_tags.options_by_release["protected"])
+    model.learn(protected(*sources, space=space, label=label), np.random.default_rng(0))
+    return model
+
+
+def generated(*sources):
+    return trained(*sources).generate(500, np.random.default_rng(0))
 
 
 def leaked(rows):
@@ -43,10 +55,13 @@ PRIVATE = {
 
 
 @pytest.mark.parametrize("texts", PRIVATE.values(), ids=PRIVATE)
-def test_only_the_faithful_model_generates_rare_strings(texts):
+def test_rare_strings_are_generated_only_from_the_real_texts(texts):
     private = Source(batch(texts), 1.0, own=True)
     assert not leaked(generated(private))
-    assert leaked(generated(private, faithful=True))
+    model = TextNgramModel(TEXTS)
+    rng = np.random.default_rng(0)
+    model.learn([private], rng)
+    assert leaked(model.generate(500, rng))
 
 
 def test_a_string_of_five_texts_is_generated_unless_they_form_a_group():
@@ -71,21 +86,17 @@ def test_the_substitutes_depend_on_all_rows_and_on_nothing_else():
 def test_a_rare_class_keeps_its_share_but_not_its_text():
     space = Space((Variable("label", "categorical", categories=2), *TEXTS))
     private = space.batch({"label": [1] + [0] * 49, "text": batch([ONCE[0], *LINES[1:50]])["text"]})
-    model, rng = TextNgramModel(space, label="label"), np.random.default_rng(0)
-    model.learn([Source(private, 1.0, own=True)], rng)
+    model = trained(Source(private, 1.0, own=True), space=space, label="label")
     assert model.class_shares()[1] > 0
-    assert not leaked(model.generate(1000, rng))
+    assert not leaked(model.generate(1000, np.random.default_rng(0)))
 
 
 def test_four_texts_are_too_few_and_are_left_out():
     private = Source(batch(ONCE[:4]), 0.5, own=True)
-    with pytest.raises(TooFewRowsError, match="faithful"):
-        generated(private)
+    assert protected(private) == []
     assert set(generated(private, Source(batch(["received"]), 0.5)).texts()) == {"received"}
 
 
 def test_the_model_does_not_grow_with_the_received_texts():
-    model = TextNgramModel(TEXTS)
     received = [Source(batch([f"{k} {n}" for n in range(1000)]), 0.2) for k in range(5)]
-    model.learn(received, np.random.default_rng(0))
-    assert sum(len(one["rows"]) for one in model.state()["models"]) == 1500
+    assert sum(len(one["rows"]) for one in trained(*received).state()["models"]) == 1500

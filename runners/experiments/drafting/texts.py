@@ -46,7 +46,7 @@ def choose_texts(keys: dict[str, Any], given: Mapping[str, Any], *, private: boo
     notes = choose(keys, data, entries, private=private)
     if notes and private and "length" not in data:
         keys.setdefault("options", {})["length"] = _PRIVATE_ROW
-        notes.append(f"assumed: under a privacy budget, texts are cut at {_PRIVATE_ROW} bytes (data.options.length)")
+        notes.append(f"assumed: under a privacy budget, a row holds {_PRIVATE_ROW} bytes (data.options.length)")
     return notes
 
 

@@ -22,8 +22,8 @@ PASSED_ON = "passed_on"
 _FITTED_ROWS, _FITTED_PER_OWN = 4000, 8
 """A postponed fit takes this many received rows, or this many for each own row if that is more."""
 
-_FITTED_VALUES, _FEWEST_FITTED = 1_500_000, 2000
-"""Of long rows, it takes only this many values, but at least this many rows."""
+_FITTED_VALUES, _FEWEST_FITTED = 1_500_000, 2500
+"""Of long synthetic rows, it takes only this many values, but at least this many rows."""
 
 _FEWEST_OF_SOURCE = 20
 
@@ -118,9 +118,10 @@ class PassingOn:
         assert self._mixture is not None
         sources = self._release.applied([*self._mixture.private, *self._mixture.received])
         rng = np.random.default_rng(self._mixture.seed)
+        sources = _thinned(sources, self.space, rng, has_real=not self._release.replaces_rows)
         self._model.load(self._untrained)
         with limited_threads(1):  # The rounding must not depend on the caller.
-            Request(self._player, move, self._model, "learn", _thinned(sources, self.space, rng), rng).answer()
+            Request(self._player, move, self._model, "learn", sources, rng).answer()
         self.is_pending = False
 
     def state(self) -> State | None:
@@ -165,18 +166,23 @@ class PassingOn:
         return Pool.of(self.space, sources, self._label, keeps_means=self._keeps_means)
 
 
-def _thinned(sources: Sequence[Source], space: Space, rng: np.random.Generator) -> list[Source]:
-    """Returns the sources with fewer received rows, if they have many. Each source keeps its weight."""
+def _thinned(sources: Sequence[Source], space: Space, rng: np.random.Generator, *, has_real: bool) -> list[Source]:
+    """Returns the sources with fewer synthetic rows, if they have many. Each source keeps its weight."""
     sources = contributing(sources)
     own = sum(len(source.batch) for source in sources if source.own)
     received = sum(len(source.batch) for source in sources if not source.own)
+    wanted = min(received, max(_FITTED_ROWS, _FITTED_PER_OWN * own))
+    synthetic = wanted if has_real else wanted + own
     affordable = max(_FITTED_VALUES // sum(variable.size for variable in space), _FEWEST_FITTED)
-    most = min(max(_FITTED_ROWS, _FITTED_PER_OWN * own), affordable)
-    if received <= most:
-        return sources
+    share = min(affordable / max(synthetic, 1), 1.0)
     thinned = []
-    for rows, weight, is_own in sources:
-        count = max(math.ceil(len(rows) * most / received), _FEWEST_OF_SOURCE)
-        kept = rows if is_own else rows.select(rng.permutation(len(rows))[:count])
-        thinned.append(Source(kept, weight, is_own))
+    for source in sources:
+        kept_share = share * wanted / max(received, 1)
+        if source.own:
+            kept_share = 1.0 if has_real else share
+        count = max(math.ceil(kept_share * len(source.batch)), _FEWEST_OF_SOURCE)
+        rows = source.batch
+        if count < len(rows):
+            rows = rows.select(rng.permutation(len(rows))[:count])
+        thinned.append(source._replace(batch=rows))
     return thinned

@@ -19,6 +19,9 @@ from .pool import Pool
 PASSED_ON = "passed_on"
 """The count of a player's moves whose mixture could be passed on. Like all counts, it reaches the driver."""
 
+NOT_PASSED_ON = "not_passed_on"
+"""The count of its moves whose mixture could not be passed on, so that their messages were generated."""
+
 _FITTED_ROWS, _FITTED_PER_OWN = 4000, 8
 """A postponed fit takes this many received rows, or this many for each own row if that is more."""
 

@@ -21,7 +21,7 @@ from ...mailbox import Mailbox
 from ...models.protocol import ModelError, Request, Source, TooFewRowsError, kind_of
 from ...models.seeding import draw_seed
 from ...sender import Generated
-from ...sending.passing_on import PASSED_ON, Mixture
+from ...sending.passing_on import NOT_PASSED_ON, PASSED_ON, Mixture
 from ..interface import Participant
 
 SKIPPED_FITS = "skipped_fits"
@@ -53,7 +53,10 @@ def train(player: Participant, number: int, mixture: list[Source], *, streamed_i
                 mailbox.count(LATER_FITS)
             return True
     request = Request(player.name, number, player.model_as_is, "learn", [*sources], rng, player.threads)
-    return _fit_if_enough_rows(request, mailbox)
+    is_trained = _fit_if_enough_rows(request, mailbox)
+    if is_trained and sender is not None and sender.pool is None:
+        mailbox.count(NOT_PASSED_ON)
+    return is_trained
 
 
 def message_rows(

@@ -13,7 +13,7 @@ REPEATABLE_NOISE = (
     "for real data leave out privacy.secret=false, or the seed of a Privacy."
 )
 
-FAITHFUL = "The rows are declared public, so the generators do not hide them; set model.release for private data."
+FAITHFUL = "The rows are declared public, so nothing hides them; for private data set model.release=protected."
 
 
 def privacy_caveats(game: Game) -> tuple[str, ...]:

@@ -17,6 +17,7 @@ from .content import Answer
 from .facts import Figures, convergence_texts, cost_text, honesty_sentence, privacy_sentence, unpaid_sentence
 from .networks import networks_texts
 from .scores.comparisons import MetricComparison, all_comparisons
+from .stages import stages_text
 from .wording import number, outcome_label
 
 Players = Sequence[Mapping[str, Any]]
@@ -68,6 +69,7 @@ def final_answer(
     gain_notes = [gain["note"], *_few_rows_notes(_counted(players), titles)]
     metrics = summary.get("metrics") or {}
     facts = {
+        "game": stages_text(summary.get("stages"), summary["players"]),
         "edges": diagnosis.get("flow"),
         "gain": "; ".join(filter(None, gain_notes)),
         "metrics": ", ".join(f"{name} {number(value, '.4g')}" for name, value in metrics.items()),

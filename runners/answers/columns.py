@@ -36,6 +36,7 @@ from ..scoring.run_results import RunResults
 from .findings import sources_note
 from .networks import networks_section
 from .scores.coverage import scored_personal
+from .stages import stages_section
 from .wording import CLASS_SHARE_NOTE
 
 MOST_PLAYERS = 10_000
@@ -509,7 +510,7 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
         unit="RMS",
         limits=NON_NEGATIVE,
     ),
-    Column("privacy.faithful", "players whose generators do not hide their rows", kind=Count, limits=NON_NEGATIVE),
+    Column("privacy.faithful", "players whose rows are declared public", kind=Count, limits=NON_NEGATIVE),
     Column("privacy.measured_cost_rms", "shift of the equilibrium by privacy", unit="RMS", limits=NON_NEGATIVE),
     Column(
         "privacy.not_covered",
@@ -537,6 +538,7 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
         lambda o: networks_section(o._computations),
         kind=_Section,
     ),
+    Column("stages", "what the generators learned from, and what was sent", stages_section, kind=_Section),
     Column("metrics", "mean of each of the user's player metrics", _metric_means, kind=dict[str, Number] | None),
     Column("class_names", "names of the classes, by number", lambda o: [*o.class_names] or None, kind=list[str] | None),
     Column("changes", "players that joined or left", lambda o: [one.figures() for one in o.changes], kind=list[Any]),
@@ -597,6 +599,7 @@ OPTIONAL_COLUMNS = (
     "generators_scored",
     "copied_rows",
     "networks",
+    "stages",
     "accuracy.min",
     "auc.min",
     "gain.r2",

@@ -19,6 +19,11 @@ from .run import Run
 _MOST_BYTES = 4_000_000_000
 """The size of the rows in memory at which the archive takes no further sender."""
 
+_STILL_COPIES = (
+    "The run withheld copies of private rows from its messages, but the stored generators can still produce them; "
+    "check these rows before you share them, or play with model.release=protected or with epsilon."
+)
+
 
 def first_messages(game: Game, warn: Callable[[str], None]) -> PublishedBatches:
     """Returns an empty archive that keeps the earliest delivered message of each sender.
@@ -75,10 +80,13 @@ def leak_notes(experiment: Experiment, game: Game) -> list[str]:
     size = f"{spec.rows:,} training rows of {_sent_values(game, smallest):,} values"
     if held_out := sum(map(len, spec.holdout_parts)):
         size += f", and holds out {held_out:,} more"
+    remedy = "set epsilon to bound it"
+    if spec.model is not None:  # An exponential family has no protected release.
+        remedy = "set model.release=protected to reduce it, or epsilon to bound it"
     return [
         f"a large leak is likely for {len(exposed):,} of {len(game.players):,} players (player "
         f"{title_of(game.graph, smallest)} has only {size}); measure it with audit.batches=20 and `nashgossip audit`, "
-        "or set epsilon to bound it"
+        f"or {remedy}"
     ]
 
 
@@ -112,6 +120,8 @@ def caveats_on_rows(run: Run | Outcome) -> list[str]:
         caveats.append(f"ε covers the private rows of only {privacy['budgets']} of {summary['players']} players.")
     if privacy.get("faithful"):
         caveats.append(FAITHFUL)
+    if (summary.get("stages") or {}).get("copies_withheld"):
+        caveats.append(_STILL_COPIES)
     if leak := summary.get("leak"):
         caveats.append(leak["sentence"])
     if copied := (summary.get("copied_rows") or {}).get("flagged"):

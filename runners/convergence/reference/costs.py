@@ -145,8 +145,7 @@ def privacy_figures(game: Game | FleetGame, views: Sequence[PlayerView], *, chan
         amounts spent. `exhausted` is the number of players whose budget is used up, and `exhausted_networks` counts the
         exhausted players whose model would otherwise keep training. Privacy noise shifts the equilibrium μ*.
         `predicted_cost_rms` and `measured_cost_rms` are the predicted and the measured root mean square of that shift;
-        see `games.theory.predict_privacy`. `faithful` is the number of players without a budget whose protection that
-        option turns off, or None.
+        see `games.theory.predict_privacy`. `faithful` is the number of players whose rows are declared public, or None.
     """
     if not isinstance(game, Game):
         return dict.fromkeys(_PRIVACY_FIGURES)

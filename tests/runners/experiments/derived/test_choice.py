@@ -264,7 +264,8 @@ def test_leak_notice_needs_few_rows_a_receiver_and_no_budget():
     assert notes() == []
     assert notes("model.options.faithful=true") == [
         "a large leak is likely for 4 of 4 players (player 0 has only 24 training rows of 65 values, and holds out 6 "
-        "more); measure it with audit.batches=20 and `nashgossip audit`, or set epsilon to bound it"
+        "more); measure it with audit.batches=20 and `nashgossip audit`, or set model.release=protected to reduce it, "
+        "or epsilon to bound it"
     ]
     assert notes(*BUDGET) == []
     assert notes("alpha.self_weight=1") == []

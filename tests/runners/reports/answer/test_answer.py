@@ -31,9 +31,7 @@ def in_empty_folder(tmp_path, monkeypatch):
 
 @pytest.fixture(scope="module")
 def tested(tmp_path_factory):
-    return run_experiment(
-        IMAGES, [TESTED, "model.options.faithful=true"], out=tmp_path_factory.mktemp("answer") / "run"
-    )
+    return run_experiment(IMAGES, [TESTED, "model.release=public"], out=tmp_path_factory.mktemp("answer") / "run")
 
 
 def command(experiment, *options):
@@ -46,7 +44,7 @@ def first(run):
     return answer_of_run(run).comparisons[0]
 
 
-def test_faithful_generators_are_named_in_the_answer_and_with_generated_rows(tested):
+def test_public_rows_are_named_in_the_answer_and_with_generated_rows(tested):
     assert tested.summary["privacy"]["faithful"] == 3
     assert answer_of_run(tested).facts["generators"] == FAITHFUL
     assert FAITHFUL in generate(tested, "0", rows=5).notes
@@ -61,7 +59,7 @@ def test_default_baseline_of_a_mixture_is_its_model_before_the_exchange(tested):
 @pytest.mark.parametrize(
     "settings",
     [
-        ["model.options.faithful=true"],  # The generator then predicts.
+        ["model.release=public"],  # The generator then predicts.
         pytest.param(["privacy.epsilon=8", "privacy.secret=false"], marks=pytest.mark.slow),
         pytest.param(["model.personal.kind=same"], marks=pytest.mark.exhaustive),
     ],

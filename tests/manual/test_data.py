@@ -52,7 +52,7 @@ def test_the_guide_reads_each_layout_and_labels_reach_the_recordings(folder):
     np.savez("arrays.npz", x=rng.normal(size=(120, 4)), y=np.arange(120) % 2, owner=np.arange(120) % 3)
 
     smaller = {"run patients.csv": f"run patients.csv {QUICK}", "samples: 2000": "samples: 200, measure: 50"}
-    smaller["alpha: {self_weight: 0.3}"] = "alpha: {self_weight: 0.3}\nmodel: {options: {faithful: true}}"  # few rows
+    smaller["alpha: {self_weight: 0.3}"] = "alpha: {self_weight: 0.3}\nmodel: {release: public}"  # few rows
     outputs = walk("guides/data.md", smaller=smaller)
     assert (folder / "patients.yaml").is_file()
     assert read_run("runs/mine").frame("outcome").set_index("player").loc["ear", "accuracy"] == 1

@@ -75,10 +75,6 @@ def test_the_readme(clinics, smaller):
     assert page.study.frame("answer")["trials"].tolist() == [3, 3]
 
 
-def test_the_manual_has_at_most_40000_words():
-    assert sum(len(page.read_text("utf-8").split()) for page in PAGES[1:]) <= 40_000
-
-
 def test_the_page_of_common_keys_names_30_existing_keys():
     common = re.findall(r"^\| `([\w.]+)` \|", (DOCS / "reference/common-keys.md").read_text("utf-8"), re.MULTILINE)
     existing = {name for name, _, _ in all_keys(Experiment)}

@@ -19,11 +19,6 @@ from .run import Run
 _MOST_BYTES = 4_000_000_000
 """The size of the rows in memory at which the archive takes no further sender."""
 
-_STILL_COPIES = (
-    "The run withheld copies of private rows from its messages, but the stored generators can still produce them; "
-    "check these rows before you share them, or play with model.release=protected or with epsilon."
-)
-
 
 def first_messages(game: Game, warn: Callable[[str], None]) -> PublishedBatches:
     """Returns an empty archive that keeps the earliest delivered message of each sender.
@@ -120,8 +115,12 @@ def caveats_on_rows(run: Run | Outcome) -> list[str]:
         caveats.append(f"ε covers the private rows of only {privacy['budgets']} of {summary['players']} players.")
     if privacy.get("faithful"):
         caveats.append(FAITHFUL)
-    if (summary.get("stages") or {}).get("copies_withheld"):
-        caveats.append(_STILL_COPIES)
+    if (stages := summary.get("stages")) and stages["copies_withheld"]:
+        remedy = "model.release=protected or epsilon" if "real" in stages["releases"] else "epsilon"
+        caveats.append(
+            "The run withheld copies of private rows from its messages, but the stored generators can still produce "
+            f"them; check these rows before you share them, or set {remedy}."
+        )
     if leak := summary.get("leak"):
         caveats.append(leak["sentence"])
     if copied := (summary.get("copied_rows") or {}).get("flagged"):

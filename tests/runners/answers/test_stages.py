@@ -146,7 +146,10 @@ def test_generate_warns_that_a_stored_generator_can_produce_the_withheld_copies(
     assert any("can still produce them" in note for note in generate(run, "0", rows=5).notes)
 
 
-@pytest.mark.parametrize(("model", "can_protect"), [({"kind": Noise}, True), ({"family": "class-conditional-gaussian"}, False)])
+@pytest.mark.parametrize(
+    ("model", "can_protect"),
+    [({"kind": Noise}, True), ({"family": "class-conditional-gaussian", "smoothing": 1.0}, False)],
+)
 def test_warning_of_a_likely_leak_names_the_protected_release_if_it_is_possible(model, can_protect):
     experiment = load_experiment(IMAGES, {"model": model, "data.train_rows": 30})
     (note,) = leak_notes(experiment, build_game(experiment))

@@ -1,7 +1,8 @@
 """Finds the generated rows that are copies of identifiable private rows.
 
-A private row is identifiable if fewer than five people at its site share it, and if it is too unusual to be generated
-by chance. Withholding a row that does occur by chance would distort the messages, and its absence would reveal it.
+A private row is identifiable if fewer than five people at its site share it. A generated row that equals it is a copy
+unless chance explains that: the row must be very unusual, or far more rows must match than new people's rows would.
+Withholding the rows that occur by chance would distort the messages, and their absence would reveal the private ones.
 """
 
 import math
@@ -17,7 +18,7 @@ from ...games.metadata.grid import PRESENT, Field
 from ...games.space import groups_of
 from ...games.variables.variable import FEWEST_ROWS
 from ...topology._support.values.mappings import by_key
-from ..models.protocol import Array, Mask
+from ..models.protocol import Array, Indices, Mask
 
 _TOLERANCE = 1e-5
 """Values are equal if they differ by this part of their column's scale, which covers a computation in float32."""
@@ -25,13 +26,16 @@ _TOLERANCE = 1e-5
 _CHANCE = 1e-4
 """The assumed probability with which a generator hits a given real number."""
 
-_MARGIN, _WIDE_MARGIN = 10, 60
+_MARGIN, _WIDE_MARGIN = 20, 60
 """The bits by which a row must be more unusual than the site is large, if its columns were independent.
 
 The wide margin applies if different people often have equal rows, which shows that the columns are dependent.
 """
 
 _OFTEN = 0.05
+
+_EXCESS = 1.5
+"""The factor by which the share of matching rows must exceed the largest share that chance explains."""
 
 
 @final
@@ -53,12 +57,14 @@ class CopyFinder:
     def __init__(self, space: Space, private: Sequence[Batch], label: str | None) -> None:
         sent = [variable for variable in space if variable.publish and variable.gap_of is None]
         pairs = []
+        whole_rows = set()
         for part in private:
             held = [variable for variable in sent if variable.name in part.space and variable.name != label]
             scalars = tuple(variable for variable in held if not variable.shape)
             arrays = [(variable,) for variable in held if variable.shape]
             pairs += [(view, part) for view in dict.fromkeys([tuple(held), scalars, *arrays]) if view]
-        self._indexes = [_Index(view, parts) for view, parts in by_key(pairs).items()]
+            whole_rows.add(tuple(held))
+        self._indexes = [_Index(view, parts, is_whole=view in whole_rows) for view, parts in by_key(pairs).items()]
 
     def find(self, rows: Batch) -> Mask:
         """Returns which of the rows are copies, `[n]`."""
@@ -72,7 +78,9 @@ class CopyFinder:
 class _Index:
     """The private rows over some variables, sorted by a random projection. Equal rows have nearly equal projections."""
 
-    def __init__(self, variables: Sequence[Variable], parts: Sequence[Batch]) -> None:
+    def __init__(self, variables: Sequence[Variable], parts: Sequence[Batch], *, is_whole: bool) -> None:
+        # Many generators take each single value from their training rows, so matches of parts are not counted.
+        self._counts_matches = is_whole and sum(variable.size for variable in variables) > 1
         self._fields = [Field(variable, None) for variable in variables]
         self._indicators = {v.gap_of: v.name for part in parts for v in part.space if v.gap_of is not None}
         self._parts = parts
@@ -92,28 +100,52 @@ class _Index:
         if not candidates.any():
             return
         private = self._private_values()
+        matches = np.full(len(rows), -1)
         for k in range(candidates.max()):
             asked = np.flatnonzero(candidates > k)
             examples = self._examples[first[asked] + k]
             is_equal = (np.abs(values[asked] - private[examples]) <= _TOLERANCE * self._scales).all(axis=1)
-            if is_equal.any():
-                is_copy[asked[is_equal]] |= self._is_identifiable[examples[is_equal]]
+            matches[asked[is_equal]] = examples[is_equal]
+        is_match = matches >= 0
+        if not is_match.any():
+            return
+        is_match &= self._owners[matches] < FEWEST_ROWS
+        if not (self._counts_matches and self._exceeds_chance(is_match)):
+            is_match &= self._is_unusual[matches]
+        is_copy |= is_match
+
+    def _exceeds_chance(self, is_match: Mask) -> bool:
+        """Returns whether more rows equal a rare private one than the rows of further people would.
+
+        Each private row that a few other people have too would be such a match if it were left out (Good, 1953).
+        """
+        repeated = np.count_nonzero((self._owners > 1) & (self._owners <= FEWEST_ROWS))
+        largest_share = (repeated + 3 * math.sqrt(2 * repeated) + 3) / len(self._owners)
+        expected = _EXCESS * largest_share * len(is_match)
+        return bool(is_match.sum() > expected + 3 * math.sqrt(expected))
 
     @cached_property
-    def _is_identifiable(self) -> Mask:
-        """Whether each private row is, `[rows]`."""
-        values = self._private_values()
+    def _people(self) -> Indices:
+        """The person of each private row, `[rows]`."""
         groups = groups_of(self._parts)
-        people = np.arange(len(values)) if groups is None else first_rows(groups)
-        _, kinds = np.unique(values, axis=0, return_inverse=True)
-        kinds_by_person = np.unique(np.c_[kinds, people], axis=0)[:, 0]
-        owners = np.bincount(kinds_by_person)[kinds]
+        return np.arange(sum(map(len, self._parts))) if groups is None else first_rows(groups)
 
-        excess = self._surprisal(values, people) - math.log2(len(values))
+    @cached_property
+    def _owners(self) -> Indices:
+        """The number of people who have each private row, `[rows]`."""
+        _, kinds = np.unique(self._private_values(), axis=0, return_inverse=True)
+        kinds_by_person = np.unique(np.c_[kinds, self._people], axis=0)[:, 0]
+        return np.asarray(np.bincount(kinds_by_person)[kinds])
+
+    @cached_property
+    def _is_unusual(self) -> Mask:
+        """Whether each private row is too unusual to be generated by chance, `[rows]`."""
+        values = self._private_values()
+        excess = self._surprisal(values, self._people) - math.log2(len(values))
         is_unusual = excess >= _MARGIN
-        if is_unusual.any() and (owners[is_unusual] > 1).mean() > _OFTEN:
-            is_unusual = excess >= _WIDE_MARGIN
-        return np.asarray(is_unusual & (owners < FEWEST_ROWS))
+        if is_unusual.any() and (self._owners[is_unusual] > 1).mean() > _OFTEN:
+            return excess >= _WIDE_MARGIN
+        return is_unusual
 
     def _surprisal(self, values: Array, people: Array) -> Array:
         """Returns the bits of each row under independent columns, whose frequencies come from the other people."""

@@ -15,9 +15,13 @@ from ..models.protocol import GenerativeModel, Request, Source, State, contribut
 from ..releases.stage import Release
 from ..sender import Generated
 from .pool import Pool
+from .withholding import Withholding
 
 PASSED_ON = "passed_on"
 """The count of a player's moves whose mixture could be passed on. Like all counts, it reaches the driver."""
+
+NOT_PASSED_ON = "not_passed_on"
+"""The count of its moves whose mixture could not be passed on, so that their messages were generated."""
 
 _FITTED_ROWS, _FITTED_PER_OWN = 4000, 8
 """A postponed fit takes this many received rows, or this many for each own row if that is more."""
@@ -94,11 +98,19 @@ class PassingOn:
         self.is_pending = pool is not None and self.postpones
         return pool is not None
 
-    def draw(self, n: int, rng: np.random.Generator, *, balanced: bool) -> Generated:
-        """Draws rows from the pool. They are `balanced` over the classes only if the player's messages are."""
+    def draw(
+        self, n: int, rng: np.random.Generator, *, balanced: bool, withholding: Withholding | None = None
+    ) -> Generated:
+        """Draws rows from the pool. They are `balanced` over the classes only if the player's messages are.
+
+        Received rows are never withheld. Their sender could tell from their absence that they equal private ones.
+        """
         assert self.pool is not None
-        rows, weights = (self.pool if balanced else replace(self.pool, label=None)).draw(n, rng)
-        if self._mend is None:
+        pool = self.pool if balanced else replace(self.pool, label=None)
+        rows, weights, is_own = pool.draw(n, rng)
+        if withholding is not None:
+            rows, weights = withholding.applied(rows, weights, among=is_own)
+        if self._mend is None or not rows:
             return rows, weights
         mended = self._mend(rows, rng)
         return (mended, weights) if weights is None or mended is rows else weights.of_changed(rows, mended)

@@ -39,9 +39,14 @@ class Withholding:
         self._label = label if label in space.labels else None
         self._count = count
 
-    def applied(self, rows: Batch, weights: ClassWeights | None) -> Generated:
-        """Returns a message without copies. A class that has only copies is left out, and the message may be empty."""
-        is_copy = self._find(rows)
+    def applied(self, rows: Batch, weights: ClassWeights | None, among: Mask | None = None) -> Generated:
+        """Returns a message without copies. A class that has only copies is left out, and the message may be empty.
+
+        `among` marks the rows that are examined, `[n]`. By default, all are.
+        """
+        is_copy = np.zeros(len(rows), bool)
+        examined = slice(None) if among is None else among
+        is_copy[examined] = self._find(rows.select(examined))
         if not is_copy.any():
             return rows, weights
         if is_copy.all():

@@ -137,7 +137,7 @@ CORE = [
     "agents/models/weighted_sums",
     *(f"agents/metrics/{name}" for name in ("declaration", "gains", "ragged", "recorded", "results")),
     *(f"agents/metrics/{name}" for name in ("finishing", "view_table", "views")),
-    "agents/releases/stage",
+    *(f"agents/releases/{name}" for name in ("secret", "stage")),
     "agents/weighting/rules",
     "runners/convergence",
     "runners/engines",
@@ -161,7 +161,13 @@ FEATURES = [
 ]
 """The files and folders of the core and of the features. The longest name counts. All others stand above the core."""
 
-WIRING = ["agents/parts", "runners/engines/measurements", "runners/evaluation/parts", "runners/network/durations"]
+WIRING = [
+    "agents/parts",
+    "agents/releases/secret",
+    "runners/engines/measurements",
+    "runners/evaluation/parts",
+    "runners/network/durations",
+]
 """The modules whose functions may import features: the parts of players, engines and outcomes, and a trace's parser."""
 
 

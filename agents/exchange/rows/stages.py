@@ -21,7 +21,7 @@ from ...mailbox import Mailbox
 from ...models.protocol import ModelError, Request, Source, TooFewRowsError, kind_of
 from ...models.seeding import draw_seed
 from ...sender import Generated
-from ...sending.passing_on import PASSED_ON, Mixture
+from ...sending.passing_on import NOT_PASSED_ON, PASSED_ON, Mixture
 from ..interface import Participant
 
 SKIPPED_FITS = "skipped_fits"
@@ -53,7 +53,10 @@ def train(player: Participant, number: int, mixture: list[Source], *, streamed_i
                 mailbox.count(LATER_FITS)
             return True
     request = Request(player.name, number, player.model_as_is, "learn", [*sources], rng, player.threads)
-    return _fit_if_enough_rows(request, mailbox)
+    is_trained = _fit_if_enough_rows(request, mailbox)
+    if is_trained and sender is not None and sender.pool is None:
+        mailbox.count(NOT_PASSED_ON)
+    return is_trained
 
 
 def message_rows(
@@ -77,11 +80,12 @@ def message_rows(
                 request.screen = partial(withholding.in_place, label=class_variable_of(model))
         return generate_balanced(request, may_defer=True) if balanced else (call_model(request), None)
 
-    if not _has_pool(player):
+    if player.passing_on is not None and _has_pool(player):
+        rows, weights = player.passing_on.draw(n, rng, balanced=balanced, withholding=withholding)
+    else:
+        assert withholding is not None
         flush(model)
-    rows, weights = _drawn(player, replace(request, rounding=None), balanced=balanced)
-    if withholding is not None:
-        rows, weights = withholding.applied(rows, weights)
+        rows, weights = withholding.applied(*_generated(replace(request, rounding=None), balanced=balanced))
     try:
         return (rounding(rows) if rounding is not None and rows else rows), weights
     except BatchError as error:
@@ -90,13 +94,12 @@ def message_rows(
 
 def unsent_rows(player: Participant, rng: np.random.Generator, n: int, *, balanced: bool) -> Generated:
     """Returns n rows like those of a message at once, for a measurement. Copies among them are kept."""
-    request = Request(player.name, player.moves, player.model_as_is, "generate", n, rng)
-    return _drawn(player, request, balanced=balanced)
-
-
-def _drawn(player: Participant, request: Request, *, balanced: bool) -> Generated:
     if player.passing_on is not None and _has_pool(player):
-        return player.passing_on.draw(request.what, request.rng, balanced=balanced)
+        return player.passing_on.draw(n, rng, balanced=balanced)
+    return _generated(Request(player.name, player.moves, player.model_as_is, "generate", n, rng), balanced=balanced)
+
+
+def _generated(request: Request, *, balanced: bool) -> Generated:
     return generate_balanced(request) if balanced else (request.answer(), None)
 
 

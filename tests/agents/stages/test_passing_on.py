@@ -80,6 +80,14 @@ def test_a_checkpoint_needs_no_fit_and_no_private_row_and_continues_exactly(sett
     assert moved(restored) == moved(player)
 
 
+def test_received_rows_are_passed_on_even_if_they_equal_private_ones():
+    player = new_player(release="protected")
+    player.open()
+    player.receive(Message.of(rows(0, 200), sender="b", sequence=0))
+    sent = player.move().messages["b"].checked(SPACE, 100)
+    assert np.isin(sent["x"], rows(0, 200)["x"]).mean() == pytest.approx(5 / 7, abs=0.1)
+
+
 def test_rows_that_lack_a_variable_are_not_passed_on():
     partial_space = Space((SPACE["x"],))
     player = new_player(partial_space, release="protected")

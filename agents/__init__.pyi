@@ -8,6 +8,7 @@ from .metrics.context import MetricContext as MetricContext
 from .models.conditional_gaussian import ConditionalGaussianModel as ConditionalGaussianModel
 from .models.conformance import ConformanceError as ConformanceError
 from .models.conformance import check_model as check_model
+from .models.describing.description import GameSummary as GameSummary
 from .models.estimators import Commons as Commons
 from .models.estimators import EmpiricalModel as EmpiricalModel
 from .models.estimators import EstimatorModel as EstimatorModel

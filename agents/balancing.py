@@ -8,7 +8,6 @@ from numpy.typing import ArrayLike
 
 from ..games import Batch, Space
 from ..games.messages.balanced import ClassWeights, balanced_counts, checked_shares
-from ..games.model_hooks import BatchesClasses, implements
 from ..games.model_traits import class_variable_of
 from .deferred_calls import call_model, flush
 from .models.protocol import GenerativeModel, ModelError, Request
@@ -42,7 +41,7 @@ def generate_classes(request: Request, label: str, labels: ArrayLike, *, may_def
     asked = replace(
         request, method="generate_classes" if hasattr(model, "generate_classes") else "complete", what=given
     )
-    if may_defer and implements(type(model), BatchesClasses):
+    if may_defer and getattr(type(model), "at_once_generates_classes", False):
         return cast("Batch", call_model(asked))
     rows: Batch = asked.answer()
     if not np.array_equal(rows[label], labels):

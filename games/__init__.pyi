@@ -9,6 +9,8 @@ from .data.partition.dividing import split_dataset as split_dataset
 from .data.sets.registry import load_dataset as load_dataset
 from .errors import GameError as GameError
 from .exchange.context import ExchangeContext as ExchangeContext
+from .exchange.forwarding import Part as Part
+from .exchange.forwarding import PartCodec as PartCodec
 from .exchange.settings import Exchange as Exchange
 from .families.base import BoundaryError as BoundaryError
 from .families.base import ExponentialFamily as ExponentialFamily
@@ -33,6 +35,7 @@ from .player_spec import Stream as Stream
 from .privacy import Privacy as Privacy
 from .space import Batch as Batch
 from .space import Space as Space
+from .specs.recommendation import Recommendation as Recommendation
 from .step_size import StepSize as StepSize
 from .theory.equilibrium import equilibrium as equilibrium
 from .theory.equilibrium import nash_conv as nash_conv

@@ -6,7 +6,7 @@
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from inspect import isfunction
 from typing import Any, Literal, Protocol, final, get_args, runtime_checkable
@@ -15,9 +15,10 @@ from ..topology._support.extras import is_instance
 from ..topology._support.values.arrays import Array
 from ..topology._support.values.mappings import without
 from .errors import GameError
-from .model_hooks import CountsSteps, RequestsDevice, implements
+from .exchange.forwarding import PartCodec
 from .privacy import Privacy
 from .space import Space
+from .specs.recommendation import Cost, Options, Recommendation
 from .step_size import StepSize
 
 ReleaseKind = Literal["real", "public", "protected", "budget"]
@@ -29,6 +30,12 @@ _PACKAGE = __name__.partition(".")[0]
 
 _CORE_METHODS = frozenset({"__init__", "learn", "generate"})
 _CLASS_METHODS = frozenset({"class_shares", "class_probabilities", "generate_classes"})
+
+_INHERITED = (
+    *("modality", "integers", "keeps_rules", "most_rows", "parts", "without_scores"),
+    *("recommend", "implied_options", "announce", "cost"),
+)
+"""The tags that a subclass inherits unless it gives them, even if it declares others."""
 
 _WITHOUT_ROWS = frozenset({"__init__", "draw", "generate"})
 """The methods that a subclass can replace under a privacy budget, because they get no rows."""
@@ -85,8 +92,9 @@ class ModelTags:
     """What a model can do and what it needs. A class or a factory function declares it as its attribute `model_tags`.
 
     A class without tags gets the label if it defines `class_shares`, `class_probabilities` or `generate_classes`. A
-    subclass that replaces `__init__`, `learn` or `generate` inherits only `privacy`, `modality` and a protected
-    `release`, unless it repeats the declaration.
+    subclass that replaces `__init__`, `learn` or `generate` loses the tags from `label` to `large`, except `privacy`
+    and a protected `release`, unless it repeats the declaration. Each tag from `modality` on is inherited as long as it
+    is None.
 
     An experiment calls a class with the space and the options. If a class with tags has a class method
     `from_options(space, **options)`, that is called instead, unless a subclass replaces only the constructor. An
@@ -98,8 +106,6 @@ class ModelTags:
         label: whether the model's space includes the class label by default.
         gaps: whether the space includes the variables that indicate the missing values of a table.
         numeric: whether the model rejects categorical features. A table's numeric codes are then read as numbers.
-        modality: the form in which the model treats its variables: `table`, `arrays` or `texts`. Stand-ins are drawn
-            in the same form. With None, the variables decide.
         release: what the model learns from if its player names no release: `real`, `protected` or `public` rows; see
             `PlayerSpec.release`.
         options_by_release: other defaults of the model's options, by the release of its player.
@@ -117,9 +123,26 @@ class ModelTags:
             is the default baseline of such a model.
         large: whether the model is too large to be built only for inspection. It must keep the space that it is given.
             Its options `model` and `tokenizer` may name files on Hugging Face's hub.
+        modality: the form in which the model treats its variables: `table`, `arrays` or `texts`. Stand-ins are drawn
+            in the same form. With None, the variables decide. Players with `texts` get the predictor on hashed n-grams,
+            and the leak of a game of such players is measured by copied passages alone.
+        integers: how the model needs arrays of integers. With `pixels`, no encoder is assumed for photographs. With
+            `tokens`, they are also read as categories.
+        keeps_rules: whether generated rows keep the rules that the schema of a table declares.
+        most_rows: the limit on the derived rows of a message and of an evaluation, if generating them is costly.
+        parts: the `PartCodec` with which the exchange `flooding` sends the fitted model. It does not apply to a
+            subclass that replaces `generate`.
+        without_scores: the note for a run in which the model has no scores, if the general one would not help.
+        recommend: a function from an `agents.GameSummary` to a `Recommendation`. It is called if the model is the
+            common generator of an experiment.
+        implied_options: a function that returns the options for one player, in any experiment. It gets the
+            `PlayerSpec`, the given options, and the number of private rows in the game that no privacy budget protects.
+        announce: a function that gets the options before play, and logs any long preparation that they call for.
+        cost: the CPU time of a built-in kind, from which the number of processes is chosen. A game with a user's code
+            is never moved to other processes.
 
     Raises:
-        ValueError: `privacy`, `modality` or `release` has another value.
+        ValueError: `privacy`, `release`, `modality` or `integers` has another value.
 
     >>> class Centres:
     ...     model_tags = ModelTags(label=True)
@@ -128,7 +151,6 @@ class ModelTags:
     label: bool = False
     gaps: bool = False
     numeric: bool = False
-    modality: Modality | None = None
     release: Literal["real", "protected", "public"] = "real"
     options_by_release: Mapping[ReleaseKind, Mapping[str, Any]] = field(default_factory=dict, hash=False)
     privacy: Literal["release", "steps"] | None = None
@@ -138,12 +160,24 @@ class ModelTags:
     refits: bool = False
     few_exchanges: bool = False
     large: bool = False
+    modality: Modality | None = None
+    integers: Literal["pixels", "tokens"] | None = None
+    keeps_rules: bool | None = None
+    most_rows: int | None = None
+    parts: PartCodec | None = None
+    without_scores: str | None = None
+    recommend: Callable[..., Recommendation] | None = None
+    implied_options: Callable[..., Options] | None = None
+    announce: Callable[[Mapping[str, Any]], None] | None = None
+    cost: Cost | None = None
 
     def __post_init__(self) -> None:
         if self.privacy not in ("release", "steps", None):
             raise ValueError(f"the tag privacy is {self.privacy!r}, expected 'release', 'steps' or None")
         if self.modality not in (*get_args(Modality), None):
             raise ValueError(f"the tag modality is {self.modality!r}, expected 'table', 'arrays', 'texts' or None")
+        if self.integers not in ("pixels", "tokens", None):
+            raise ValueError(f"the tag integers is {self.integers!r}, expected 'pixels', 'tokens' or None")
         if self.release not in ("real", "protected", "public"):
             raise ValueError(f"the tag release is {self.release!r}, expected 'real', 'protected' or 'public'")
         if self.refits:
@@ -154,20 +188,37 @@ def tags_of(model: Any) -> ModelTags:
     """Returns the tags that apply to a model class or a factory function.
 
     A subclass that replaces `__init__`, `learn` or `generate` may not handle the variables that its parent handles.
-    Unless it repeats the declaration, it inherits only what protects the private rows. Like a class without any
-    declaration, it gets the label if it defines a method that needs one.
+    Unless it repeats the declaration, it keeps only what protects the private rows, and the `_INHERITED` tags. Like a
+    class without any declaration, it gets the label if it defines a method that needs one.
     """
-    declared = declared_tags(model)
-    own = members_below(model, "model_tags")
-    if declared is not None and own.isdisjoint(_CORE_METHODS):
-        return declared
-    inherited = declared or ModelTags()
-    return ModelTags(
-        label=bool(own & _CLASS_METHODS),
-        modality=inherited.modality,
-        release="protected" if inherited.release == "protected" else "real",
-        privacy=inherited.privacy,
-    )
+    tags = declared_tags(model) or ModelTags()
+    if not declares_methods(model):
+        tags = ModelTags(
+            label=bool(members_below(model, "model_tags") & _CLASS_METHODS),
+            release="protected" if tags.release == "protected" else "real",
+            privacy=tags.privacy,
+        )
+    for declared in _declarations(model):
+        if declared is not tags:
+            tags = _with_inherited(tags, declared)
+    return tags
+
+
+def _declarations(model: Any) -> list[ModelTags]:
+    """Returns the declarations of a model and of its base classes, with the nearest first."""
+    found = map(declared_tags, getattr(model, "__mro__", (model,)))
+    return [tags for tags in found if tags is not None]
+
+
+def _with_inherited(tags: ModelTags, parent: ModelTags) -> ModelTags:
+    open_names = [name for name in _INHERITED if getattr(tags, name) is None]
+    inherited = {name: value for name in open_names if (value := getattr(parent, name)) is not None}
+    return replace(tags, **inherited) if inherited else tags
+
+
+def declares_methods(model: Any) -> bool:
+    """Returns whether a model has a declaration that covers its `__init__`, `learn` and `generate`."""
+    return declared_tags(model) is not None and members_below(model, "model_tags").isdisjoint(_CORE_METHODS)
 
 
 def declared_tags(model: Any) -> ModelTags | None:
@@ -188,8 +239,7 @@ def members_below(model: Any, attribute: str) -> set[str]:
 
 def uses_dp_sgd(model: Any) -> bool:
     """Returns whether a model class or a factory function spends a privacy budget on training steps."""
-    declared = map(declared_tags, getattr(model, "__mro__", (model,)))
-    return next((tags.privacy for tags in declared if tags is not None and tags.privacy), None) == "steps"
+    return next((tags.privacy for tags in _declarations(model) if tags.privacy), None) == "steps"
 
 
 def unaccounted_methods(model_class: type) -> list[str]:
@@ -221,7 +271,7 @@ class ModelTraits:
         model_class: the class of the model.
         parameter_bytes: the size of the parameters of the model's torch modules; 0 if unknown.
         classifies: whether the model has `class_probabilities`.
-        steps_per_move: the number of gradient steps in a move, if the model is a torch module that is given it.
+        steps_per_move: the number of gradient steps in a move, if the model states it.
         keeps_release: whether the model has secret noise, and its state has a place for its one release.
         label: the attribute `label` of the model if it names a variable, and otherwise None.
     """
@@ -257,7 +307,7 @@ class ModelTraits:
             table=model if isinstance(model, Tabulated) else None,
             budget=budget,
             stratifies=bool(getattr(model, "stratifies", False)),
-            device=model._requested_device if implements(model, RequestsDevice) else None,
+            device=getattr(model, "device_as_given", None),
             lacks_parameters=not (hasattr(model, "get_parameters") and hasattr(model, "set_parameters")),
             class_variable=class_variable_of(model),
             forgets=isinstance(step := getattr(model, "step", None), StepSize) and step == StepSize(),
@@ -265,7 +315,7 @@ class ModelTraits:
             model_class=type(model),
             parameter_bytes=_parameter_bytes(model),
             classifies=hasattr(model, "class_probabilities"),
-            steps_per_move=model._steps_per_move if implements(model, CountsSteps) else None,
+            steps_per_move=getattr(model, "gradient_steps_of_move", None),
             keeps_release=may_release and "released" in model.state().get("privacy", {}),
             label=label if isinstance(label := getattr(model, "label", None), str) else None,
         )

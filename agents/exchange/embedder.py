@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from ...games import PlayerSpec
 from ...games.checks.balancing import balanced_classes
 from ...games.embedding.features import FEATURES, Embedding, FeatureMap
-from ...games.model_hooks import CountsSteps, FitsSubsample, HasDependentRows, implements, is_short_move
+from ...games.model_hooks import is_short_move
 from ...games.model_traits import tags_of
 from ...topology._support.extras import is_instance
 from ...topology._support.values.mappings import by_key
@@ -41,8 +41,8 @@ class Embedder:
             self._shows_variance and _variance_factor(model, spec.samples, spec.balanced) is not None
         )
         self.rows_were_changed = False  # `Gossip.send` has changed the rows of this move, and may have repeated some.
-        self._has_short_moves = implements(model, CountsSteps) and is_short_move(model._steps_per_move)
-        self._has_dependent_rows = implements(model, HasDependentRows)
+        self._has_short_moves = is_short_move(getattr(model, "gradient_steps_of_move", None))
+        self._has_dependent_rows = hasattr(model, "variance_of_mean")
         self._is_balanced = spec.balanced
         self._is_from_pool = False
         self._newest: _Result | None = None
@@ -103,7 +103,7 @@ class Embedder:
             factor = pool.variance_of_mean(len(rows))
         elif len(messages) == 1 and self._has_dependent_rows:
             factor = _variance_factor(self._model, len(rows), self._is_balanced) or 1.0
-        fit_noise = self._model._fit_noise if pool is None and implements(self._model, FitsSubsample) else 0.0
+        fit_noise = getattr(self._model, "subsampling_variance", 0.0) if pool is None else 0.0
         is_gradual = self._is_gradual or (move > 0 and self._has_short_moves)  # The first fit has its own length.
         result = _Result(_Sample(move, messages, factor, fit_noise, is_gradual and pool is None))
 
@@ -194,7 +194,7 @@ def _shows_variance(spec: PlayerSpec) -> bool:
 
 
 def _variance_factor(model: GenerativeModel, rows: int, balanced: bool) -> float | None:
-    return model.variance_of_mean(rows, by_class=balanced) if implements(model, HasDependentRows) else 1.0
+    return model.variance_of_mean(rows, by_class=balanced) if hasattr(model, "variance_of_mean") else 1.0
 
 
 def _is_trainable(part: object) -> bool:

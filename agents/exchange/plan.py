@@ -8,7 +8,6 @@ from ...games import Game, Gossip, PlayerSpec, Space
 from ...games.checks.personal_scope import personal_variables
 from ...games.exchange.moments import Extent, LabelledRows, Moments, pooled_extents, pooled_moments
 from ...games.exchange.settings import SERVER, Exchange, ExchangeError
-from ...games.model_hooks import SharesScale, implements
 from ...games.personal import Personal, standardises_arrays
 
 
@@ -104,7 +103,7 @@ def server_of(game: Game) -> str | None:
 
 def _extents(specs: Mapping[Hashable, PlayerSpec]) -> dict[str, Extent] | None:
     """Returns the extents of the rows of all players, or None if their generators need no common scale."""
-    if not any(spec.traits and implements(spec.traits.model_class, SharesScale) for spec in specs.values()):
+    if not any(spec.traits and hasattr(spec.traits.model_class, "use_common_scale") for spec in specs.values()):
         return None
     if any(spec.summary is not None for spec in specs.values()):
         raise ExchangeError(

@@ -9,7 +9,6 @@ from ...games import Game, PlayerSpec
 from ...games.exchange.context import sends_any_arrays
 from ...games.exchange.settings import Exchange, ExchangeError
 from ...games.exchange.spanning_tree import spanning_tree
-from ...games.model_hooks import SharesScale, implements
 from ...games.model_traits import building_on_cpu
 from ...games.privacy import PrivacyError
 from ..models.protocol import HasParameters
@@ -86,7 +85,7 @@ def _require_consistent(player: Hashable, spec: PlayerSpec, network: SharedNetwo
             "trained without noise; set model.personal.kind=same, leave out the budget, or set play.exchange=data"
         )
     has_stand_ins = spec.release_kind == "protected" or spec.is_measured
-    if network is None and has_stand_ins and spec.traits and implements(spec.traits.model_class, SharesScale):
+    if network is None and has_stand_ins and spec.traits and hasattr(spec.traits.model_class, "use_common_scale"):
         raise PrivacyError(
             f"player {player} learns from stand-ins, but modules that average their parameters share a scale, which is "
             "measured on the real rows; leave out model.release and the budget, or set play.exchange=data"

@@ -5,13 +5,13 @@ from collections.abc import Callable, Generator, Hashable, Iterable, Iterator
 from dataclasses import dataclass
 from functools import partial
 from itertools import groupby
-from typing import Any, final
+from typing import Any, Protocol, final
 
 import numpy as np
 
 from ...games import Batch
 from ...games.exchange.settings import merges_parameters
-from ...games.model_hooks import DescribesComputation, RecordsLosses, implements
+from ...games.model_hooks import Computation, implements
 from ...games.specs.classes import class_histogram
 from ..models.protocol import State, parallel_calls_of
 from ..models.seeding import seeded_for
@@ -23,6 +23,13 @@ from .results import WITHOUT_ROWS, TestRows
 
 type ScorePlayer = Callable[[Player, TestRows | None, dict[str, Any], dict[str, Any]], None]
 """A function of a player and its test rows, which adds to the fields of `Observation` and to those of `Findings`."""
+
+
+class DescribesComputation(Protocol):
+    """A built-in torch adapter, which reports how it was computed."""
+
+    def _computation(self) -> Computation | None:
+        """Returns None if it has not been trained since it was built or loaded."""
 
 
 @final
@@ -92,8 +99,8 @@ class PlayerMeasurement:
             has_generator = player.ready and player.spec.model is not None
             if self.last and has_generator and self.finishing.store_generator is not None:
                 store = partial(self.finishing.store_generator, player.key[1], player.model.state())
-            if self.last and implements(player.model, RecordsLosses):
-                found["losses"] = player.model._recorded_loss_curve()
+            if self.last and hasattr(player.model, "recorded_loss_curve"):
+                found["losses"] = player.model.recorded_loss_curve()
             if self.last and implements(player.model, DescribesComputation):
                 found["computation"] = player.model._computation()
             if self.checks and player.name not in self.finishing.unchecked:

@@ -50,7 +50,7 @@ class _Refitted(ABC):
 
     space: Space
     model_tags = ModelTags(anew=True)
-    _fit_noise = 0.0
+    subsampling_variance = 0.0
 
     def __init__(self, space: Space, rows: int) -> None:
         require_at_least(1, rows=rows)
@@ -90,18 +90,19 @@ class _Refitted(ABC):
 
     def state(self) -> State:
         """Returns the training rows and the seed of the last fit."""
-        return {"training": copy.deepcopy(self._training), "seed": self._seed, "fit_noise": self._fit_noise}
+        return {"training": copy.deepcopy(self._training), "seed": self._seed, "fit_noise": self.subsampling_variance}
 
     def load(self, state: State) -> None:
         """Restores the model by refitting the estimator with the training rows and the seed that `state()` saved."""
-        self._fit_noise = float(state.get("fit_noise", 0.0))
+        self.subsampling_variance = float(state.get("fit_noise", 0.0))
         if state["training"] is None:
             self._fitted = self._training = None
         else:
             self._fit(copy.deepcopy(state["training"]), int(state["seed"]))
 
     @property
-    def _wrapped(self) -> Any:
+    def model_for_user(self) -> Any:
+        """The fitted object, or None before the first fit."""
         return self._fitted
 
     def _require_fitted(self) -> None:
@@ -142,7 +143,7 @@ class EstimatorModel(_Refitted):
         return density
 
     def _draw(self, sources: Sequence[Source], rng: np.random.Generator) -> Any:
-        self._fit_noise = 1 / self._rows
+        self.subsampling_variance = 1 / self._rows
         return to_matrix(self.space, _resampled(sources, self.space, self._rows, rng))
 
     def _fit_new(self, training: Any, seed: int) -> Any:
@@ -258,7 +259,7 @@ class SynthesizerModel(_Refitted):
         super().load(state)
 
     def _draw(self, sources: Sequence[Source], rng: np.random.Generator) -> Any:
-        parts, self._fit_noise = _subsampled(sources, self._rows, rng)
+        parts, self.subsampling_variance = _subsampled(sources, self._rows, rng)
         rows = hot_deck(parts, self.space, rng, label=self._class_label)
         return copied_arrays(rows.select(rng.permutation(len(rows))))
 
@@ -310,7 +311,7 @@ class _Synthesizer:
             fitted.fit(frame)
             return fitted
 
-        self._fitted = self._wrapped = seeded_result(seed, fit)
+        self._fitted = self.model_for_user = seeded_result(seed, fit)
         if not scaled:
             return
         drawn = self.sample(_TRIAL_ROWS, np.random.default_rng(seed))
@@ -501,7 +502,7 @@ def _subsampled(sources: Sequence[Source], most: int, rng: np.random.Generator) 
     the m / w of any private source. It is also no larger than the largest m / w among all sources. If a source of
     received rows has too few rows for its weight, all its rows are repeated equally often.
 
-    Returns the rows of each source, and the `FitsSubsample._fit_noise` of a stratified sample without replacement.
+    Returns the rows of each source, and the `subsampling_variance` of a stratified sample without replacement.
     """
     limits = [(len(source.batch) / source.weight, source.own) for source in sources if source.weight > 0]
     size = min(most, max(limit for limit, _ in limits), *(limit for limit, own in limits if own))

@@ -57,7 +57,7 @@ class PPCAModel:
         if others := tuple(v for v in values if v.kind != "binary"):
             require_real(Space(others), "apart from bits and the class, a PPCA model")
         self.space, self._values, self._components = space, values, components
-        self._label = None if label is None else label.name
+        self.label = None if label is None else label.name
         self._binary = np.repeat([v.kind == "binary" for v in values], [v.size for v in values])
         self._classes: list[dict[str, Any]] = []
 
@@ -75,7 +75,7 @@ class PPCAModel:
             require_whole(self.space, source.batch.space)
         x = np.concatenate([to_matrix(self._values, source.batch) for source in sources])
         weights = row_weights(sources)
-        y = np.concatenate([classes_of(source.batch, self._label) for source in sources])
+        y = np.concatenate([classes_of(source.batch, self.label) for source in sources])
         labels = np.flatnonzero(np.bincount(y) > 1)
         if not len(labels):
             raise TooFewRowsError(
@@ -96,7 +96,7 @@ class PPCAModel:
         chosen, x = rng.choice(len(shares), n, p=shares), np.empty((n, len(self._binary)))
         for k, one in enumerate(self._classes):
             x[chosen == k] = self._draw(one["mean"], one["factors"], one["noise"], int((chosen == k).sum()), rng)
-        labels = {} if self._label is None else {self._label: np.array([c["label"] for c in self._classes])[chosen]}
+        labels = {} if self.label is None else {self.label: np.array([c["label"] for c in self._classes])[chosen]}
         values = {name: part.astype(self.space[name].dtype) for name, part in split_matrix(self._values, x).items()}
         return self.space.batch(labels | values)
 

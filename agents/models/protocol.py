@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from threadpoolctl import ThreadpoolController
 
 from ...games import Batch, BatchError, Privacy, Space, SpaceError, Variable
-from ...games.model_hooks import HasDecisionRule, implements
+from ...games.model_hooks import implements
 from ...games.privacy import PrivacySpent
 from ...games.variables.variable import is_numeric_scalar
 from ...topology._support.phrases import error_text
@@ -61,8 +61,25 @@ class GenerativeModel(Protocol):
     `[classes]`. It also needs `complete`, which is called with rows that have only the class. A model that cannot
     impute other variables may offer this one case as `generate_classes(batch, rng)` instead.
 
-    If a model has both `class_shares` and `class_probabilities`, the first must be the prior of the second. Predictions
-    for a player's own population replace that prior.
+    These further members are optional too:
+
+    - `label` names the variable that the model classifies, if it has several categorical ones.
+    - `prior_of_class_probabilities()` returns the prior of `class_probabilities` up to a factor, `[classes]`, or None
+      if it is unknown. Without this method, `class_shares()` must be that prior. Predictions for a player's own
+      population replace it.
+    - `variance_of_mean(n, *, by_class)` returns the variance of a mean over the n rows of one call, relative to
+      independent rows, or None if it is unknown. With `by_class`, each class has equally many rows.
+    - `subsampling_variance` is the variance that fitting to a random sample of the sources adds to a mean under the
+      model, as a multiple of the variance of one row. Like the previous member, it sets the expected noise of
+      distances.
+    - `gradient_steps_of_move` is the number of steps in one call of `learn`, or None if that depends on the rows. Fewer
+      than 40 only approach a best response.
+    - `recorded_loss_curve()` returns pairs of a step's number and the mean loss since the previous pair. The run stores
+      them, and no privacy budget that the model spends itself covers them.
+    - `use_common_scale(extents)` is called before play if players average their parameters. `extents` holds an `Extent`
+      for each variable, with its `low`, `high` and `moments` in the rows of all players.
+    - `device_as_given` is the option `device` before it is resolved, such as `auto`. Engines reserve GPUs by it.
+    - `model_for_user` is the object that a run returns as the player's model, such as a wrapped estimator, or None.
     """
 
     @property
@@ -134,6 +151,13 @@ class HasClasses(Protocol):
         ...
 
 
+class HasDecisionRule(Protocol):
+    """A built-in predictor that does not always predict the most probable class."""
+
+    def _predicted_classes(self, batch: Batch) -> Indices:
+        """Returns the predicted class of each row, `[n]`."""
+
+
 def predicted_classes(model: HasClasses, batch: Batch, probabilities: Array) -> Indices:
     """Returns the class that a model predicts for each row, `[n]`, given its `class_probabilities` of these rows.
 
@@ -189,6 +213,8 @@ class Batchable(Protocol):
     A model may have the attribute `alone`, which holds the names of the methods that must not be batched.
     If `at_once` calls it in a thread of its own, with the results of a separate call to the bit, it may have the
     attribute `parallel_calls`, the number of such threads. Its player is then evaluated beside others too.
+    A class sets `at_once_generates_classes = True` if `at_once` also takes calls of `generate_classes`, and always
+    returns rows of the given classes.
     """
 
     @property

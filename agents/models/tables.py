@@ -69,7 +69,7 @@ class JointTable(ExponentialFamilyModel):
         family = TableFamily(space)
         super().__init__(family, smoothing=smoothing, step=step, mean=family.reference if start is None else start)
         require_class(space, label)
-        self._label = label or label_of(space)
+        self.label = label or label_of(space)
 
     @property
     def probabilities(self) -> Array:
@@ -99,21 +99,21 @@ class JointTable(ExponentialFamilyModel):
         Raises:
             SpaceError: the model has no label.
         """
-        if self._label is None:
+        if self.label is None:
             raise SpaceError("this table has no label, or several variables that could be it; name one by `label`")
-        label = self.space[self._label]
-        shown = [v for v in self.space if v.name in batch.space and v.name != self._label]
+        label = self.space[self.label]
+        shown = [v for v in self.space if v.name in batch.space and v.name != self.label]
         index = self.family.cells.part(Space((*shown, label)))
         mass = np.bincount(index, weights=self.probabilities).reshape(-1, label.categories or 1)
         codes = Cells(Space(tuple(shown))).codes(batch) if shown else np.zeros(len(batch), np.intp)
         joint = mass[codes]
         return row_shares(np.where(joint.any(axis=1, keepdims=True), joint, 1.0))
 
-    def _classifier_prior(self) -> Array | None:
+    def prior_of_class_probabilities(self) -> Array | None:
         """Returns p(c), `[classes]`, or None if the model has no label."""
-        if self._label is None:
+        if self.label is None:
             return None
-        index = self.family.cells.part(Space((self.space[self._label],)))
+        index = self.family.cells.part(Space((self.space[self.label],)))
         return totals_by(index, self.probabilities)
 
 

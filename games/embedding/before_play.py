@@ -9,7 +9,6 @@ from ..errors import GameError
 from ..families.base import Array
 from ..game import Game, message_rows, specs_of
 from ..gossip import heard_by
-from ..model_hooks import HasDependentRows, implements
 from ..player_spec import PlayerSpec
 from .choice import feature_map_of, needs_embedding, why_not_embedded
 from .features import FEATURES, FeatureMap
@@ -77,7 +76,7 @@ def _model_factor(game: Game, player: Hashable) -> float:
         _, weights = heard_by(game.graph, player, spec.gossip)
         factor = 1 - float(sum(weight**2 for weight in weights.values()))
         return factor / 2 if spec.balanced else factor
-    if spec.model is None or spec.traits is None or not implements(spec.traits.model_class, HasDependentRows):
+    if spec.model is None or spec.traits is None or not hasattr(spec.traits.model_class, "variance_of_mean"):
         return 1.0
     return float(spec.model().variance_of_mean(spec.samples, by_class=spec.balanced) or 1.0)
 

@@ -28,11 +28,37 @@ MIXED_CLASSES = -1
 
 
 class Part(NamedTuple):
-    """A part of a generator that can generate rows by itself, with its class, its mass and its serialised form."""
+    """A part of a generator that can generate rows by itself, for the exchange `flooding`.
+
+    Arguments:
+        label: the class that it generates, or -1 if it has no single class.
+        mass: the number of private rows that it stands for.
+        data: its serialised form.
+    """
 
     label: int
     mass: float
     data: bytes
+
+
+@dataclass(frozen=True, kw_only=True)
+class PartCodec:
+    """The functions that convert a fitted generator to the parts that flooding sends, and back.
+
+    Other players read the parts, so they must hold only what generating needs, and no private row. Players can flood
+    together if their codecs have the same functions.
+
+    Arguments:
+        split: gets the model, a mass and a number of bytes. It returns parts with this total mass, and if possible of
+            at most this size each.
+        read: gets the variables and the untrusted data of a part. It returns a function that generates n rows from
+            `(n, rng)`, or raises an exception if the data are invalid.
+        supports: returns whether an untrained model will have parts. With None, every model has.
+    """
+
+    split: Callable[[Any, float, int], list[Part]]
+    read: Callable[[Space, bytes], Sampler]
+    supports: Callable[[Any], bool] | None = None
 
 
 class Collected(NamedTuple):

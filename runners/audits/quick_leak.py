@@ -5,7 +5,7 @@ from typing import Any
 
 import numpy as np
 
-from ...agents.models.describing.description import describe_player
+from ...agents.models.describing.description import tags_of_player
 from ...agents.models.protocol import limited_threads
 from ...games import Batch, FleetGame, Game, Space
 from ...games.metadata.texts import decode_texts
@@ -65,7 +65,7 @@ def quick_leak(experiment: Experiment, game: Game | FleetGame, folder: RunPath) 
     victims = [one for one in victims_of(experiment, game, []) if one.player in messages and one.spec.conduct is None]
     sent = batches_by_sender(kept)
     copying = copying_sentence(victims, sent)
-    if copying and all(describe_player(one.spec).takes_texts for one in victims):
+    if copying and all(tags_of_player(one.spec).modality == "texts" for one in victims):
         return _result(copying.strip(), len(victims))
     with limited_threads(1):
         scores = _attack_players(victims, sent)

@@ -6,7 +6,7 @@ from dataclasses import replace
 import numpy as np
 
 from ...agents import GeneratorWithClassifier
-from ...agents.models.describing.description import describe, describe_player
+from ...agents.models.describing.description import learns_in_one_move
 from ...games import FleetGame, Game, PlayerSpec
 from ...games.embedding.before_play import (
     NoFeaturesError,
@@ -141,14 +141,15 @@ def _require_any_length(experiment: Experiment, game: Game) -> None:
 
 def _may_train_gradually(spec: PlayerSpec) -> bool:
     """Returns whether neither a player's black box nor its factory declares that one move completes a fit."""
-    if spec.traits is None or describe_player(spec).learns_in_one_move:
+    if spec.traits is None:
         return False
     model_class = spec.traits.model_class
-    if tags_of(model_class).anew:
+    tags = tags_of(model_class)
+    if tags.anew or learns_in_one_move(model_class, tags):
         return False
     if not isinstance(spec.model, ModelFactory) or issubclass(model_class, GeneratorWithClassifier):
         return True  # The factory of a pair describes only its generator.
-    return not describe(spec.model.source).learns_in_one_move
+    return not learns_in_one_move(spec.model.source, tags_of(spec.model.source))
 
 
 def _remote_features(experiment: Experiment, game: Game, deployment: Deployment) -> Array:

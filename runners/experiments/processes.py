@@ -13,11 +13,11 @@ from dataclasses import dataclass, replace
 from importlib import import_module
 from typing import Any
 
-from ...agents.models.describing.description import Cost
 from ...agents.models.ensemble.model import training_seconds
 from ...agents.models.protocol import limited_threads
 from ...games import Game
 from ...games.personal import ENSEMBLE, SAME
+from ...games.specs.recommendation import Cost
 from ...topology._support.machine_limits import free_memory, usable_cpus
 from ...topology._support.names import trusted
 from ...topology._support.notes import Note, Remedy
@@ -27,7 +27,7 @@ from ..engines.cluster.deployment import Deployment
 from .building import build_engine
 from .experiment import Experiment, with_keys
 from .prepare import Prepared
-from .sections.model.kinds import built_in_description
+from .sections.model.kinds import built_in_tags
 from .without_budget import has_comparable_scores, is_cheap
 
 type EngineKeys = dict[str, dict[str, Any]]
@@ -147,7 +147,7 @@ def _known_cost(experiment: Experiment) -> Cost | None:
         return None
     if model.personal.kind not in (None, SAME, ENSEMBLE):
         return None
-    return built_in_description(model.kind).cost
+    return built_in_tags(model.kind).cost
 
 
 def _player_seconds(experiment: Experiment, game: Game, player: Any, cost: Cost) -> float:

@@ -1,18 +1,27 @@
 """Models are asked for their private hooks by protocol."""
 
+from typing import Protocol
+
 import pytest
 
+from nashgossip.agents.metrics.scoring.regression import HasLabel
 from nashgossip.agents.metrics.scoring.scores import own_label
 from nashgossip.games import Space, Variable
-from nashgossip.games.model_hooks import DrawsMessages, HasLabel, HasLimits, implements
+from nashgossip.games.model_hooks import implements
+
+
+class Draws(Protocol):
+    def _draw(self, n, rng): ...
+
+    def _noise(self, n): ...
 
 
 class Sender:
     _label = "colour"
 
-    def _generate_message(self, n, rng): ...
+    def _draw(self, n, rng): ...
 
-    def _message_noise(self, n): ...
+    def _noise(self, n): ...
 
 
 class Wrapper:
@@ -21,20 +30,20 @@ class Wrapper:
 
 
 class Partial:
-    def _generate_message(self, n, rng): ...
+    def _draw(self, n, rng): ...
 
 
 def test_a_protocol_needs_all_its_members():
-    assert implements(Sender(), DrawsMessages)
+    assert implements(Sender(), Draws)
     assert implements(Sender(), HasLabel)
-    assert not implements(Sender(), HasLimits)
-    assert not implements(Partial(), DrawsMessages)
+    assert not implements(Partial(), HasLabel)
+    assert not implements(Partial(), Draws)
 
 
 def test_a_wrapper_has_the_hooks_that_it_delegates_but_its_class_has_none():
     assert implements(Wrapper(), HasLabel)
-    assert implements(Wrapper(), DrawsMessages)
-    assert not implements(Wrapper, DrawsMessages)
+    assert implements(Wrapper(), Draws)
+    assert not implements(Wrapper, Draws)
 
 
 @pytest.mark.slow

@@ -42,6 +42,7 @@ ORDER = {
         "gossip",
         "step_size",
         "model_hooks",
+        "specs/recommendation",
         "model_traits",
         "personal",
         "specs/classes",

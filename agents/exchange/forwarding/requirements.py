@@ -53,6 +53,7 @@ def _message_settings(player: Hashable, spec: PlayerSpec, settings: Exchange) ->
     if part_format(model) is None:
         raise ExchangeError(
             f"the generator of player {player} is a {type(model).__name__}, whose state may hold private rows and is "
-            "not sent; flood the default model of arrays or an exponential family, or set play.exchange=relay"
+            "not sent; flood the default model of arrays, an exponential family or a model with the tag `parts`, or "
+            "set play.exchange=relay"
         )
     return {"variables": model.space, "kind of generator": part_format(model)}

@@ -7,7 +7,6 @@ import numpy as np
 
 from ....games import Batch, PlayerSpec
 from ....games.exchange.context import Vector
-from ....games.model_hooks import SharesScale, implements
 from ....topology._support.ignored import warn_caller
 from ...models.protocol import ModelError, Request, own_sources
 from ...models.seeding import draw_seed
@@ -40,8 +39,8 @@ class LocalModel:
         self.network: Any = None
         self.learner: Learner
         sources = own_sources(training_rows(player), 1.0)
-        if plan.extents is not None and implements(player.model, SharesScale):
-            player.model._share_scale(plan.extents)
+        if plan.extents is not None and hasattr(player.model, "use_common_scale"):
+            player.model.use_common_scale(plan.extents)
         if plan.network is None:
             self.learner = ModelLearner(player.model, plan.settings, player.release.applied(sources))
             return

@@ -14,7 +14,6 @@ from ....topology._support.notes import Note
 from ....topology._support.phrases import error_text
 from ...exchange.rows.mixture import new_rows
 from ...exchange.rows.stages import SKIPPED_FITS
-from ...models.describing.description import describe
 from ...models.exponential_family import ExponentialFamilyModel
 from ...models.protocol import (
     GenerativeModel,
@@ -187,7 +186,7 @@ def _obstacle(player: Player, baseline: Baseline, test: TestRows | None, label: 
     if not isinstance(player.model, HasLogDensity) and not isinstance(player.model, HasClasses):
         if test is not None and not label:
             return Note("the generator has no log-density, and there is no label to predict", kind="no scores")
-        reason = describe(type(player.model)).without_scores or f"{name} has no log-density and does not classify"
+        reason = tags_of(type(player.model)).without_scores or f"{name} has no log-density and does not classify"
         return Note(reason, kind="no scores")
     if SKIPPED_FITS in player.mailbox.counts:
         return "the player has too few rows to train its model alone"

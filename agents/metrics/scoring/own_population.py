@@ -2,17 +2,24 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, final
+from typing import Any, Protocol, final
 
 import numpy as np
 
 from ....games import Batch, Space
-from ....games.model_hooks import FitsOwnPopulation, HasClassifierPrior, implements
+from ....games.model_hooks import implements
 from ....topology._support.values.shares import row_shares
 from ...models.protocol import Array, HasClasses
 
 _NEGLIGIBLE = 1e-12
 """A model has not learned a class whose prior is smaller than this."""
+
+
+class FitsOwnPopulation(Protocol):
+    """A predictor that has a separate fit for the population of its player."""
+
+    def _for_own_population(self) -> Any:
+        """Returns a predictor with that fit, or None if it has no such fit yet."""
 
 
 def for_own_population(model: Any, counts: Array | None) -> Any:
@@ -28,11 +35,8 @@ def for_own_population(model: Any, counts: Array | None) -> Any:
         return model._for_own_population()
     if counts is None or not isinstance(model, HasClasses):
         return None
-    if implements(model, HasClassifierPrior):
-        prior = model._classifier_prior()
-    else:
-        read_shares = getattr(model, "class_shares", None)
-        prior = read_shares() if callable(read_shares) else None
+    read_prior = getattr(model, "prior_of_class_probabilities", None) or getattr(model, "class_shares", None)
+    prior = read_prior() if callable(read_prior) else None
     if prior is None or np.shape(prior) != counts.shape:
         return None
     return WithOwnPrior(model, np.asarray(prior, np.float64), counts)

@@ -2,12 +2,12 @@
 
 import math
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 import numpy as np
 
 from ....games import Batch
-from ....games.model_hooks import HasLabel, implements
+from ....games.model_hooks import implements
 from ....games.variables.variable import Units
 from ...models.protocol import Array, GenerativeModel, HasValues, has_numeric_target
 
@@ -32,6 +32,12 @@ class SquaredErrors(NamedTuple):
     def r2(self) -> float | None:
         """The coefficient of determination, or None if all rows have the same target."""
         return 1 - float(self.by_row.mean()) / self.variance if self.variance else None
+
+
+class HasLabel(Protocol):
+    """A built-in model that keeps the variable that it predicts privately. Any model may name it as `label`."""
+
+    _label: object
 
 
 def squared_errors(model: GenerativeModel, parts: Sequence[Batch], label: str | None) -> SquaredErrors | None:

@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, BoundaryError, Space, SpaceError
-from ....games.model_hooks import HasLabel, implements
+from ....games.model_hooks import implements
 from ....games.variables.variable import is_text
 from ...models.protocol import (
     Array,
@@ -24,7 +24,7 @@ from ...models.protocol import (
 from ...parts import model_of
 from ...player import Player
 from ..results import Scores, TestRows
-from .regression import predictable_parts, squared_errors
+from .regression import HasLabel, predictable_parts, squared_errors
 from .remembered import evaluated
 
 

@@ -1,22 +1,21 @@
-"""The description of a generator, from which the settings and the engine of a run are derived.
+"""What the tags of a generator read from a game, and what follows from them.
 
-A built-in generator declares its description beside its code. That of a user's model follows from its tags and its
-methods. The runners read descriptions, and never ask which generator they have.
+A generator declares its `games.ModelTags` beside its code. The runners read tags, and never ask which generator they
+have.
 """
 
-from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass, field, replace
-from typing import Any, Protocol, runtime_checkable
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
 
 import numpy as np
 
 from ....games import PlayerSpec
 from ....games.model_traits import ModelTags, tags_of
+from ....games.specs.recommendation import Options
 from ..exponential_family import ExponentialFamilyModel
 from ..numerics import total_variation
-from ..protocol import Array, HasClasses
-
-type Options = dict[str, Any]
+from ..protocol import Array
 
 COSTLY_ROWS = 250
 """The `most_rows` of a network that generates each row token by token."""
@@ -44,7 +43,7 @@ class GameSummary:
         everyone: all players of the game.
         targets: the names of the players' numeric targets, with None for a player that has none.
         given: the options that the experiment gives.
-        is_built_in: whether the generator is the built-in one itself, and not a user's class that derives from it.
+        is_built_in: whether the generator is a built-in kind. It is False for a user's class, even for a subclass.
         has_budget: whether any player has a privacy budget.
         uses_recipe: whether `privacy.recipe` asks for the options that suit a budget.
     """
@@ -58,119 +57,20 @@ class GameSummary:
     uses_recipe: bool
 
 
-@dataclass(frozen=True, kw_only=True)
-class Recommendation:
-    """What a generator recommends for one game.
-
-    Arguments:
-        options: options of the generator. Those that the experiment gives, or that a subclass lacks, are not applied.
-        passes_on: whether the players should pass rows on, instead of generating their messages.
-        message_factor: the factor on the usual number of rows in a message. Below 1, it also shortens the samples of
-            an evaluation.
-        wants_predictor: whether a personal model should predict the label, although the generator classifies.
-        standardise: whether a personal network should standardise its inputs.
-        nearby_suffices: whether distant players matter only for the classes that nearer ones lack.
-    """
-
-    options: Options = field(default_factory=dict)
-    passes_on: bool = False
-    message_factor: float = 1
-    wants_predictor: bool = False
-    standardise: bool = False
-    nearby_suffices: bool = False
+def tags_of_player(spec: PlayerSpec) -> ModelTags:
+    """Returns the tags of the class of a player's black box, which may differ from those of its factory."""
+    return ModelTags() if spec.traits is None else tags_of(spec.traits.model_class)
 
 
-@dataclass(frozen=True, kw_only=True)
-class Cost:
-    """The CPU time of a generator that gains little from more than one thread, in seconds on a core of 2 GHz.
-
-    The values are rough. They only have to distinguish seconds from minutes.
-
-    Arguments:
-        start: the cost of a player's first fit and of its measurements.
-        move: the cost of a move, however few rows it has.
-        row: the further cost of each training row in a move, however few values it has.
-        value: the further cost of each value of these rows.
-        libraries: the modules with thread pools that the generator imports on first use.
-    """
-
-    start: float
-    move: float = 0.01
-    row: float = 0.0
-    value: float = 0.0
-    libraries: tuple[str, ...] = ()
-
-    def seconds(self, moves: int, rows: int, width: int) -> float:
-        """Returns the time of one player that trains on rows of `width` values. Its final scores cost one move."""
-        return self.start + (moves + 1) * (self.move + rows * (self.row + self.value * width))
-
-
-@dataclass(frozen=True, kw_only=True)
-class Description:
-    """What is known about a generator without building it.
-
-    Arguments:
-        tags: how it trains, and which variables it accepts.
-        classifies: whether it has `class_probabilities`.
-        is_family: whether it is an exponential family, which is fitted in closed form.
-        cost: its CPU time, or None if that is unknown.
-        recommend: returns what it recommends for a game in which it is the common generator.
-        implied_options: returns the options that follow from one player, from its given options, and from the number
-            of private rows in the game that no privacy budget protects.
-        announce: logs any long preparation that the given options call for. The driver calls it before play.
-        most_rows: the limit on the derived rows of a message and of an evaluation, if generating them is costly.
-        takes_tokens: whether it needs arrays of integers to be read as categories.
-        keeps_rules: whether its rows keep the rules that the schema of a table declares.
-        takes_pixels: whether it is written for images, so that no encoder is assumed for photographs.
-        takes_texts: whether it is written for texts. Its players then get the predictor on hashed n-grams, and the leak
-            of a game of such players is measured by copied passages alone.
-        without_scores: the note for a run in which it has no scores, if the general one would not help.
-    """
-
-    tags: ModelTags = field(default_factory=ModelTags)
-    classifies: bool = False
-    is_family: bool = False
-    cost: Cost | None = None
-    recommend: Callable[[GameSummary], Recommendation] = lambda game: Recommendation()
-    implied_options: Callable[[PlayerSpec, Mapping[str, Any], int], Options] = lambda spec, options, rows: {}
-    announce: Callable[[Mapping[str, Any]], None] = lambda options: None
-    most_rows: int | None = None
-    takes_tokens: bool = False
-    keeps_rules: bool = False
-    takes_pixels: bool = False
-    takes_texts: bool = False
-    without_scores: str = ""
-
-    @property
-    def learns_in_one_move(self) -> bool:
-        """Whether one call of `learn` takes up all that its sources hold. Otherwise the generator trains gradually."""
-        return self.tags.few_exchanges or self.tags.refits or self.is_family
-
-
-@runtime_checkable
-class Described(Protocol):
-    """The protocol of the model classes that declare more than their tags. A subclass inherits the declaration."""
-
-    _model_description: Description
-
-
-def describe(model: Any) -> Description:
-    """Returns the description of a model class or a factory function.
+def learns_in_one_move(model: Any, tags: ModelTags) -> bool:
+    """Returns whether one call of `learn` takes up all that its sources hold. Otherwise a generator trains gradually.
 
     >>> from nashgossip.agents import NaiveBayesModel, PPCAModel
-    >>> [(describe(model).classifies, describe(model).learns_in_one_move) for model in (NaiveBayesModel, PPCAModel)]
-    [(True, True), (False, False)]
+    >>> [learns_in_one_move(model, model.model_tags) for model in (NaiveBayesModel, PPCAModel)]
+    [True, False]
     """
     is_family = isinstance(model, type) and issubclass(model, ExponentialFamilyModel)
-    declared = model._model_description if isinstance(model, Described) else Description()
-    return replace(declared, tags=tags_of(model), classifies=isinstance(model, HasClasses), is_family=is_family)
-
-
-def describe_player(spec: PlayerSpec) -> Description:
-    """Returns the description of a player's black box. A built model can show more than its class or its factory."""
-    if spec.traits is None:
-        return Description()
-    return replace(describe(spec.traits.model_class), classifies=spec.traits.classifies)
+    return tags.few_exchanges or tags.refits or is_family
 
 
 def trains_on_release(spec: PlayerSpec) -> bool:
@@ -222,7 +122,7 @@ def _closest_prior(shares: Array, rows: Array) -> str | None:
 
 
 def cluster_options(spec: PlayerSpec, options: Mapping[str, Any], rows: int) -> Options:
-    """Returns the option `clusters` of a player, unless it is given; see `Description.implied_options`."""
+    """Returns the option `clusters` of a player, unless it is given; see `ModelTags.implied_options`."""
     if "clusters" in options:
         return {}
     groups = min(rows // _ROWS_OF_CLUSTER, _MOST_GROUPS)

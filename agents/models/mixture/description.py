@@ -1,12 +1,15 @@
-"""The description of the low-rank mixture, with the options that it recommends."""
+"""The tags of the low-rank mixture, with the options that it recommends."""
 
 from dataclasses import replace
 
 from ....games import PlayerSpec
+from ....games.exchange.forwarding import PartCodec
 from ....games.model_traits import ModelTags
 from ....games.privacy import noise_multiplier
-from ..describing.description import Cost, Description, GameSummary, Options, Recommendation, class_count
+from ....games.specs.recommendation import Cost, Options, Recommendation
+from ..describing.description import GameSummary, class_count
 from .class_rows import FEWEST_CLUSTERED, MAX_CLUSTERS
+from .parts import has_parts, mixture_parts, read_mixture
 
 _CLUSTERS = 10
 """The number of clusters that the private rows of the largest player should fill."""
@@ -42,19 +45,18 @@ def _recommend(game: GameSummary) -> Recommendation:
     return Recommendation(options=_capacity(game) if _cluster_limit(game) < MAX_CLUSTERS else {})
 
 
-DESCRIPTION = Description(
-    tags=ModelTags(
-        label=True,
-        multimodal=True,
-        needs_informed_rows=True,
-        anew=True,
-        few_exchanges=True,
-        modality="arrays",
-        release="protected",
-        options_by_release={"protected": {"common_spread": True}, "budget": {"common_spread": True}},
-    ),
-    cost=Cost(start=0.45, row=3e-5, value=1e-7),  # More rows make more clusters.
+TAGS = ModelTags(
+    label=True,
+    multimodal=True,
+    needs_informed_rows=True,
+    anew=True,
+    few_exchanges=True,
+    release="protected",
+    options_by_release={"protected": {"common_spread": True}, "budget": {"common_spread": True}},
+    modality="arrays",
+    parts=PartCodec(split=mixture_parts, read=read_mixture, supports=has_parts),
     recommend=_recommend,
+    cost=Cost(start=0.45, row=3e-5, value=1e-7),  # More rows make more clusters.
 )
 
 

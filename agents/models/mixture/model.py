@@ -10,7 +10,6 @@ from numpy.typing import NDArray
 from scipy.special import logsumexp, softmax
 
 from ....games import Batch, Space, SpaceError, Variable
-from ....games.exchange.forwarding import Part, Sampler
 from ....games.folds import independent_rows
 from ....games.space import groups_of
 from ....games.specs.classes import label_of
@@ -31,10 +30,9 @@ from ..sampling import classes_or, has_label_skew
 from .categories import OneHot
 from .class_rows import MAX_CLUSTERS
 from .columns import Columns, Scale
-from .description import DESCRIPTION
+from .description import TAGS
 from .discriminant import Discriminant
 from .mixture import ANY_CLASS, FEWEST_SHARING, MATCHED_VARIANCE, Mixture, no_variables
-from .parts import mixture_parts, read_mixture
 
 _IMPUTATIONS = 3
 """The number of times that missing variables are drawn from the model before it is refitted (stochastic EM)."""
@@ -103,8 +101,7 @@ class LowRankMixtureModel:
     (2, 4)
     """
 
-    model_tags = DESCRIPTION.tags
-    _model_description = DESCRIPTION
+    model_tags = TAGS
 
     def __init__(
         self,
@@ -185,19 +182,6 @@ class LowRankMixtureModel:
         if not by_class:
             return None
         return MATCHED_VARIANCE if self._mixture is None else self._mixture.variance(n)
-
-    def _part_format(self) -> object:
-        """Returns the class whose parts this model reads, or None if it generates other rows than its parts."""
-        is_plain = type(self).generate is LowRankMixtureModel.generate and self._one_hot.space == self.space
-        return LowRankMixtureModel if is_plain else None
-
-    def _parts(self, mass: float, max_bytes: int) -> list[Part]:
-        """Returns the components for flooding."""
-        return mixture_parts(self._fitted, mass, max_bytes)
-
-    def _read_part(self, data: bytes) -> Sampler:
-        """Returns the sampler of another player's components."""
-        return read_mixture(self.space, data)
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Draws the variables that the rows lack. Given only the label, it draws rows of these classes.
@@ -333,7 +317,7 @@ class LowRankMixtureModel:
     def _discriminates(self) -> bool:
         return self._fitted.shared is not None and len(set(self._fitted.labels)) > 1
 
-    def _classifier_prior(self) -> Array:
+    def prior_of_class_probabilities(self) -> Array:
         """Returns the prior of `class_probabilities` up to a factor, `[classes]`."""
         if self._discriminates and self._equal_priors:
             return (self.class_shares() > 0).astype(np.float64)
@@ -344,7 +328,7 @@ class LowRankMixtureModel:
         if seen.tobytes() not in self._discriminants:
             self._discriminants[seen.tobytes()] = Discriminant(self._fitted, seen)
         discriminant = self._discriminants[seen.tobytes()]
-        scores = discriminant.scores(batch) + np.log(self._classifier_prior()[discriminant.classes])
+        scores = discriminant.scores(batch) + np.log(self.prior_of_class_probabilities()[discriminant.classes])
         probabilities = np.zeros((len(batch), self._classes))
         probabilities[:, discriminant.classes] = softmax(scores, axis=1)
         return probabilities

@@ -32,9 +32,14 @@ _LARGEST = 1e12
 """The bound on the standardised values of a part, within which single precision does not overflow."""
 
 
-def mixture_parts(mixture: Mixture, mass: float, max_bytes: int) -> list[Part]:
-    """Returns one part for each component. Components with a shared covariance stay together as far as they fit."""
+def has_parts(model: Any) -> bool:
+    """Returns whether a `LowRankMixtureModel` encodes no category as bits. Its parts could not decode them."""
+    return all(name == model.label for name in model.space.labels)
 
+
+def mixture_parts(model: Any, mass: float, max_bytes: int) -> list[Part]:
+    """Returns one part for each component. Components with a shared covariance stay together as far as they fit."""
+    mixture: Mixture = model._fitted
     weighted = [replace(c, weight=mass * share) for c, share in zip(mixture.components, mixture.shares, strict=True)]
 
     def split(components: Sequence[Component]) -> list[Part]:

@@ -131,6 +131,7 @@ class DependencyNetwork(TorchModel["Gibbs"]):
             raise SpaceError(
                 f"label is {label!r}, expected a scalar categorical variable: {', '.join(space.labels) or 'none here'}"
             )
+        self.label = label
         self._label = label or next(iter(space.labels), None)
         if learns == "classifier" and self._label is None:
             raise SpaceError("a model that learns its classifier alone needs a scalar categorical variable")

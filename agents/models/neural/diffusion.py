@@ -13,7 +13,6 @@ from ....games import Space, SpaceError
 from ....games.model_traits import ModelTags
 from ....topology._support.phrases import on_one_line
 from ....topology._support.signatures import parameters_of
-from ..describing.description import Description
 from ..encoding import Encoding, by_range
 from .pretrained import PretrainedError, loading
 from .steps import RowLosses, SourceRows
@@ -74,8 +73,7 @@ class DiffusionModel(TorchModel["_Denoiser"]):
     (3, 8, 8)
     """
 
-    model_tags = ModelTags()
-    _model_description = Description(takes_pixels=True)
+    model_tags = ModelTags(integers="pixels")
     stratifies = True
 
     def __init__(

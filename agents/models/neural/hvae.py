@@ -147,7 +147,8 @@ class HVAE(TorchModel["Hierarchy"]):
         require_at_least(0, sweeps=sweeps)
         if not 0 <= corruption < (0.5 if image.kind == "binary" else np.inf):
             raise ValueError(f"corruption is {corruption}, expected at least 0, and below 0.5 for binary pixels")
-        self._image, self._label = image.name, None if label is None else label.name
+        self._image = image.name
+        self.label = self._label = None if label is None else label.name
         self._corruption, self._importance, self._learns, self._sweeps = corruption, importance, learns, sweeps
         self._class_prior = class_prior  # part of `kind`, since the networks of two priors can have the same shape
         self._secret_gaps = has_secret_gaps(training.get("plan"))

@@ -85,8 +85,8 @@ class LatentFlowModel(TorchModel["_Networks"]):
         require_count("width is", width)
         refuse_privacy("a flow with `latent`", training.get("privacy"))
         self._image = arrays[0]
-        self._label = next(iter(space.labels), None)
-        classes = 1 if self._label is None else space[self._label].categories or 1
+        self.label = next(iter(space.labels), None)
+        classes = 1 if self.label is None else space[self.label].categories or 1
         super().__init__(space, lambda: _Networks(arrays[0].shape, latent, width, classes), **{**_TRAINING, **training})
 
     def losses(self, minibatch: Sequence[SourceRows], stream: torch.Generator) -> Iterator[RowLosses]:
@@ -103,11 +103,11 @@ class LatentFlowModel(TorchModel["_Networks"]):
             network.scale_by(x)
         network.widen_range(x)
 
-        network.shares.copy_(torch.as_tensor(class_weights([part.source for part in minibatch], self._label)))
+        network.shares.copy_(torch.as_tensor(class_weights([part.source for part in minibatch], self.label)))
         code = len(x), network.latent
         examples = {
             "x": x,
-            "class": x.new_zeros(len(x), dtype=torch.int64) if self._label is None else rows[self._label],
+            "class": x.new_zeros(len(x), dtype=torch.int64) if self.label is None else rows[self.label],
             "jitter": normal(code, stream),
             "start": normal(code, stream),
             "time": uniform((len(x), 1), stream),
@@ -126,9 +126,9 @@ class LatentFlowModel(TorchModel["_Networks"]):
             SpaceError: the model has no class.
             ValueError: a row has a class whose share in `class_shares` is 0.
         """
-        if self._label is None:
+        if self.label is None:
             raise SpaceError("this flow has no class variable, so it cannot generate rows of given classes")
-        classes = batch[self._label].astype(np.int64)
+        classes = batch[self.label].astype(np.int64)
         if len(unknown := classes[self.class_shares()[classes] == 0]):
             raise ValueError(
                 f"cannot generate rows of class {unknown[0]}, expected a class of the newest training rows; see "
@@ -153,8 +153,8 @@ class LatentFlowModel(TorchModel["_Networks"]):
         with torch.no_grad(), self._running():
             x = torch.cat([self.network.draw(part, stream) for part in torch.split(classes, _CHUNK)])
         rows = {self._image.name: x.reshape(-1, *self._image.shape)}
-        if self._label is not None:
-            rows[self._label] = classes
+        if self.label is not None:
+            rows[self.label] = classes
         return to_batch(self.space, self._row_encoding, rows)
 
 

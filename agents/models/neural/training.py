@@ -43,7 +43,7 @@ from .trainer.trainer import Losses, Trainer
 from .trainer.weights import learned_tensors, load_arrays
 
 _INTERNAL = {
-    *("accountant", "_mode", "_trainer", "_private", "_query", "_requested_device", "_row_encoding"),
+    *("accountant", "_mode", "_trainer", "_private", "_query", "device_as_given", "_row_encoding"),
     *("_member", "_settings_key", "_untrained_values", "_harmless_paths", "_pace", "_taken"),
 }
 """The attributes of `TorchModel` that are neither settings of a model nor changed by its subclass."""
@@ -172,7 +172,7 @@ class TorchModel[Net: nn.Module](ABC):
         if not 0 < rate < math.inf:
             raise ValueError(f"rate is {rate}, expected a finite learning rate above 0")
         self.space = space
-        self.device, self._requested_device = choose_device(device), str(device)
+        self.device, self.device_as_given = choose_device(device), str(device)
         self.batch, self.chunk = batch, chunk
         self.threads, self._steps, self._warmup = threads, steps, warmup
         with seeded_globals(seed):

@@ -1,9 +1,10 @@
-"""The description of the generator of texts, with the settings that it recommends."""
+"""The tags of the generator of texts, with the settings that it recommends."""
 
 import numpy as np
 
 from ....games.model_traits import ModelTags
-from ..describing.description import Cost, Description, GameSummary, Recommendation
+from ....games.specs.recommendation import Cost, Recommendation
+from ..describing.description import GameSummary
 
 _FOR_STAND_INS = {"order": 6, "smoothing": 16.0, "most_received": 1500}
 """The options for synthetic texts. They may be copied, and their counts overstate the evidence."""
@@ -21,6 +22,6 @@ TAGS = ModelTags(
     modality="texts",
     release="protected",
     options_by_release={"protected": _FOR_STAND_INS, "budget": _FOR_STAND_INS},
+    recommend=_recommend,
+    cost=Cost(start=1.0, move=0.1, value=5e-7),
 )
-
-DESCRIPTION = Description(cost=Cost(start=1.0, move=0.1, value=5e-7), recommend=_recommend, takes_texts=True)

@@ -14,7 +14,7 @@ from ....games.variables.variable import is_text
 from ..protocol import Array, Indices, Source, State, contributing, not_learned
 from ..sampling import classes_of
 from .clusters import cluster_texts
-from .description import DESCRIPTION, TAGS
+from .description import TAGS
 from .ngram import NgramModel
 
 _LOWEST_ORDER = 3
@@ -65,7 +65,6 @@ class TextNgramModel:
     """
 
     model_tags = TAGS
-    _model_description = DESCRIPTION
 
     def __init__(
         self,
@@ -87,7 +86,7 @@ class TextNgramModel:
         self._smoothing = smoothing
         self._most_received = most_received
         self._margin = cut_margin(text)
-        self._fit_noise = 0.0
+        self.subsampling_variance = 0.0
         self._components: list[_Component] = []
         classes = space[label].categories or 1 if label else 1
         self._orders = np.full(classes, order or 0)  # 0 stands for an order that is still to be chosen.
@@ -155,7 +154,7 @@ class TextNgramModel:
         by_class = _grouped(sources, classes)
         if self._most_received is not None:
             most = max(self._most_received, 3 * sum(len(source.batch) for source in sources if source.own))
-            by_class, self._fit_noise = _thinned(by_class, most, rng)
+            by_class, self.subsampling_variance = _thinned(by_class, most, rng)
         for k, of_class in by_class.items():
             if not self._orders[k]:
                 self._orders[k] = self._best_order(of_class[0].batch, rng)

@@ -1,8 +1,9 @@
-"""The description of the tree model, with the settings that it recommends."""
+"""The tags of the tree model, with the settings that it recommends."""
 
 from ....games.model_traits import ModelTags
 from ....games.personal import Personal
-from ..describing.description import Cost, Description, GameSummary, Options, Recommendation, prior_under_skew
+from ....games.specs.recommendation import Cost, Options, Recommendation
+from ..describing.description import GameSummary, prior_under_skew
 
 _EFFECT_SCALE = 2.5
 """Each hop redraws the labels from a logistic regression, so its regularisation adds up for distant classes."""
@@ -39,8 +40,7 @@ TAGS = ModelTags(
     modality="table",
     release="protected",
     options_by_release={"protected": {"rules": "approximate"}, "budget": {"rules": "declared"}},
-)
-
-DESCRIPTION = Description(
-    cost=Cost(start=0.25, value=6e-7, libraries=("sklearn",)), recommend=_recommend, keeps_rules=True
+    keeps_rules=True,
+    recommend=_recommend,
+    cost=Cost(start=0.25, value=6e-7, libraries=("sklearn",)),
 )

@@ -27,7 +27,7 @@ from . import inference
 from .chain import Chain
 from .class_prior import Prior, prior_ratios
 from .clustered.clustering import USUAL_LEAF
-from .description import DESCRIPTION, TAGS
+from .description import TAGS
 from .fitting import Rules
 from .table import Table
 from .training_rows import WeightedRows, joined
@@ -98,7 +98,6 @@ class TreeModel:
     """
 
     model_tags = TAGS
-    _model_description = DESCRIPTION
     stratifies = True
 
     def __init__(
@@ -204,7 +203,7 @@ class TreeModel:
             raise SpaceError("this model has no class variable; name one as its `label`")
         return self._fitted.class_probabilities(self._grid.cells([batch]), self._prior_ratios)
 
-    def _classifier_prior(self) -> Array | None:
+    def prior_of_class_probabilities(self) -> Array | None:
         """Returns the prior of `class_probabilities` up to a factor, `[classes]`, or None if it is unknown."""
         if self._class_weights is None or not self._class_weights.any():
             return None

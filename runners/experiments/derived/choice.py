@@ -6,11 +6,12 @@ from typing import Any
 
 from ....agents import GeneratorWithClassifier
 from ....agents.exchange.unused_settings import travels_one_hop
-from ....agents.models.describing.description import GameSummary, Options, Recommendation, describe, describe_player
+from ....agents.models.describing.description import GameSummary, learns_in_one_move, tags_of_player
 from ....games import PlayerSpec
 from ....games.exchange.settings import merges_parameters
-from ....games.model_traits import ModelFactory
+from ....games.model_traits import ModelFactory, tags_of
 from ....games.personal import ENSEMBLE, SAME
+from ....games.specs.recommendation import Options, Recommendation
 from ....topology._support.values.mappings import without
 from ..experiment import Experiment, defaulted_keys, has_auto_moves, left_out, with_keys
 from ..sections.data.players import model_entries, names_in
@@ -114,7 +115,8 @@ def _with_options(derived: DerivedSettings, experiment: Experiment, specs: _Spec
     rows = sum(spec.rows for spec in specs.values() if spec.private is None)
     for player, spec in specs.items():
         assert isinstance(spec.model, ModelFactory)
-        if implied := describe(spec.model.source).implied_options(spec, getattr(spec.model.make, "keywords", {}), rows):
+        imply = tags_of(spec.model.source).implied_options
+        if imply and (implied := imply(spec, getattr(spec.model.make, "keywords", {}), rows)):
             own[player] = implied
     if own and not model.players:  # All players have the same.
         return derived.with_values("model", "options", **next(iter(own.values())) | common)
@@ -209,7 +211,8 @@ def _learns_in_one_move(experiment: Experiment, spec: PlayerSpec, entry: Mapping
     tags = kind_tags(entry["kind"])
     if plans_steps(experiment, tags) or "step" in entry.get("options", {}):
         return False
-    return replace(describe_player(spec), tags=tags).learns_in_one_move  # The tags may be those of a factory.
+    assert spec.traits is not None
+    return learns_in_one_move(spec.traits.model_class, tags)  # The tags may be those of a factory.
 
 
 def _has_one_black_box(spec: PlayerSpec) -> bool:
@@ -233,7 +236,7 @@ def recommendation(
 ) -> Recommendation:
     """Returns what the common generator of the `players` recommends, with the options that can be set for them all."""
     model = experiment.model
-    if has_own_kinds(model):
+    if has_own_kinds(model) or (recommend := tags_of_player(players[0]).recommend) is None:
         return Recommendation()
     privacy = experiment.privacy
     summary = GameSummary(
@@ -245,7 +248,7 @@ def recommendation(
         has_budget=privacy.has_budget,
         uses_recipe=privacy.uses_recipe,
     )
-    recommended = describe_player(players[0]).recommend(summary)
+    recommended = recommend(summary)
     kind = find_kind(model.kind, model.options)
     accepted = kind.options if kind.declared else ()  # Another constructor may set the options itself.
     options = {name: one for name, one in recommended.options.items() if name in accepted and name not in summary.given}

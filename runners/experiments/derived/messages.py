@@ -7,12 +7,12 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ....agents.models.describing.description import class_count, describe
+from ....agents.models.describing.description import class_count
 from ....games import PlayerSpec
 from ....games.checks.balancing import ignores_weights
 from ....games.checks.rounding_warning import is_distorted
 from ....games.messages.encoding import Encoding
-from ....games.model_traits import ModelFactory
+from ....games.model_traits import ModelFactory, tags_of
 from ..experiment import Experiment
 from ..sections.play import PlaySection
 from .moves import ENOUGH_PLAYERS, Reach, waits_for_messages
@@ -81,7 +81,7 @@ def evaluation_rows(experiment: Experiment, players: Sequence[PlayerSpec], facto
 def most_rows(spec: PlayerSpec) -> int:
     """Returns the limit on the derived number of rows that a player generates at a time."""
     assert isinstance(spec.model, ModelFactory)  # Only black-box models have derived settings.
-    return describe(spec.model.source).most_rows or MOST_ROWS
+    return tags_of(spec.model.source).most_rows or MOST_ROWS
 
 
 def can_balance(players: Sequence[PlayerSpec], senders: Iterable[PlayerSpec]) -> bool:

@@ -3,16 +3,11 @@
 from collections.abc import Collection, Hashable, Mapping
 from typing import NamedTuple
 
-from ....agents.models.describing.description import (
-    Options,
-    Recommendation,
-    describe_player,
-    prior_under_skew,
-    trains_on_release,
-)
+from ....agents.models.describing.description import prior_under_skew, tags_of_player, trains_on_release
 from ....games import PlayerSpec
 from ....games.exchange.settings import merges_parameters
 from ....games.personal import ENSEMBLE, NETWORKS, SAME
+from ....games.specs.recommendation import Options, Recommendation
 from ....games.specs.rows import row_spaces
 from ....games.variables.variable import is_text
 from ....topology._support.values.mappings import without
@@ -139,11 +134,12 @@ def _needs_classifier(experiment: Experiment, specs: Mapping[Hashable, PlayerSpe
     if experiment.privacy.has_budget or merges_parameters(experiment.play.exchange):
         return False
     with_texts = [spec for spec in specs.values() if _have_texts([spec])]
-    if not _suits_default_predictor(experiment) or not all(describe_player(spec).takes_texts for spec in with_texts):
+    are_texts_modelled = all(tags_of_player(spec).modality == "texts" for spec in with_texts)
+    if not _suits_default_predictor(experiment) or not are_texts_modelled:
         return False
     defaults = default_players(experiment, specs)
     labelled = [player for player, spec in specs.items() if spec.label in spec.variables.names and not spec.commons]
-    classifying = {player for player in labelled if describe_player(specs[player]).classifies}
+    classifying = {player for player in labelled if (traits := specs[player].traits) and traits.classifies}
     entries = model_entries(experiment, specs)
     other_defaults = set(default_names()) - {experiment.model.kind} if "model.kind" in left_out(experiment) else set()
     named = {

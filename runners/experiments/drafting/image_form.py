@@ -7,7 +7,6 @@ from typing import Any
 
 import numpy as np
 
-from ....agents.models.describing.description import describe
 from ....games.data.readers.media.images import headers_of, read_pictures
 from ....topology._support.notes import Note, Remedy
 from ..experiment import ExperimentError
@@ -115,7 +114,7 @@ def _needs_pixels(model: Any) -> bool:
     if not isinstance(model, Mapping):
         return False
     with suppress(ValueError):  # The kind may be `default`. Building the game reports a wrong one.
-        if isinstance(model.get("kind"), str) and describe(find_kind(model["kind"]).model).takes_pixels:
+        if isinstance(model.get("kind"), str) and find_kind(model["kind"]).tags.integers is not None:
             return True
     players = model.get("players")
     return isinstance(players, Mapping) and any(map(_needs_pixels, players.values()))

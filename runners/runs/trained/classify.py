@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from functools import cache, partial
 from os import PathLike
 from pathlib import Path
-from typing import Any, get_args
+from typing import Any, Protocol, get_args
 
 import numpy as np
 from numpy.typing import NDArray
@@ -32,7 +32,7 @@ from ....games.data.spec import Preprocessing
 from ....games.data.values import batch_with_gaps
 from ....games.metadata.columns import Column, column_of
 from ....games.metadata.same_encoders import EncoderError
-from ....games.model_hooks import HasLimits, implements
+from ....games.model_hooks import implements
 from ....games.variables.variable import Units
 from ....topology._support.user_code.identity import accepting_side_effects
 from ....topology.graph import first_names
@@ -287,6 +287,12 @@ def _classified(predictor: _Predictor, rows: Rows, *, typed: bool) -> Any:
     frame = pd.DataFrame(shares, list(filter(None, names)), classes.tolist())
     frame.insert(0, "class", classes.array[numbers], allow_duplicates=True)
     return frame
+
+
+class HasLimits(Protocol):
+    """A predictor that clips the values that it predicts to these two limits, unless they are None."""
+
+    _limits: NDArray[np.float64] | None
 
 
 def _predicted_values(predictor: _Predictor, rows: Rows, *, typed: bool) -> Any:

@@ -5,12 +5,12 @@ from collections.abc import Callable, Collection, Iterable
 import numpy as np
 
 from ....agents import GenerativeModel
-from ....agents.models.describing.description import describe
 from ....games import Batch
 from ....games.data.errors import abridged
 from ....games.data.preprocessing.schemas.allowed import mended
 from ....games.data.preprocessing.schemas.declared_rules import breaks_rules, rules_of
 from ....games.metadata.grid import Grid
+from ....games.model_traits import tags_of
 from .synthetic import GenerationError
 
 _AT_ONCE, _RAREST = 2_000, 1e-3
@@ -46,7 +46,7 @@ def rule_notes(models: Iterable[GenerativeModel]) -> list[str]:
     notes = []
     for model in models:
         rules = rules_of(model.space)
-        if rules and not describe(type(model)).keeps_rules:
+        if rules and not tags_of(type(model)).keeps_rules:
             notes.append(
                 "the model does not know the declared rules, so rows that broke one were mended, which shifts the "
                 "frequencies of values; the default model of tables learns within the rules"

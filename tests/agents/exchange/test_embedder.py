@@ -32,7 +32,7 @@ class Independent:
 
 
 class Dependent(Independent):
-    _fit_noise = 0.01
+    subsampling_variance = 0.01
 
     def _message_noise(self, n):
         return MessageNoise(1.5, 0.3)

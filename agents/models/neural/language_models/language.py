@@ -23,13 +23,13 @@ from .....games import Batch, PlayerSpec, Space, SpaceError
 from .....games.data.sets.python_texts import load_python_texts
 from .....games.metadata.texts import decode_texts, encode_texts, text_variable
 from .....games.model_traits import BUILDING_ON_CPU, ModelFactory, ModelTags
+from .....games.specs.recommendation import Options
 from .....games.variables.variable import is_text
 from .....topology import require_name
 from .....topology._support.cache import cache_folder
 from .....topology._support.file_locks import has_file_locks
 from .....topology._support.ignored import report_ignored
 from .....topology.outputs import writing_outputs
-from ...describing.description import Description, Options
 from ...protocol import Array, Source
 from ..pretrained import PretrainedError, loading, without_progress
 from ..steps import RowLosses, SourceRows
@@ -146,8 +146,7 @@ class LanguageModel(TorchModel[nn.Module]):
     True
     """
 
-    model_tags = ModelTags(large=True)
-    _model_description = Description(implied_options=fine_tuning_options, announce=_announce_tiny)
+    model_tags = ModelTags(large=True, implied_options=fine_tuning_options, announce=_announce_tiny)
     _changes_only_by_gradients = True
 
     def __init__(
@@ -204,7 +203,8 @@ class LanguageModel(TorchModel[nn.Module]):
         _require_causal(self.network, self._tokens, name, self.device)
 
     @property
-    def _wrapped(self) -> Any:
+    def model_for_user(self) -> Any:
+        """The model of transformers."""
         return self.network
 
     @classmethod

@@ -5,8 +5,9 @@ from typing import Any, final
 
 from .....games import PlayerSpec
 from .....games.model_traits import ModelTags
+from .....games.specs.recommendation import Options
 from .....topology._support.values.mappings import without
-from ...describing.description import COSTLY_ROWS, Description, Options
+from ...describing.description import COSTLY_ROWS
 from .language import LanguageModel, fine_tuning_options
 
 _BATCH = 16
@@ -30,5 +31,4 @@ def _training_options(spec: PlayerSpec, options: Mapping[str, Any], rows: int) -
 class ShortRunLanguageModel(LanguageModel):
     """A `LanguageModel` whose steps, moves and messages are derived. The kind `causal-lm` derives none of them."""
 
-    model_tags = ModelTags(large=True, few_exchanges=True)
-    _model_description = Description(implied_options=_training_options, most_rows=COSTLY_ROWS)
+    model_tags = ModelTags(large=True, few_exchanges=True, implied_options=_training_options, most_rows=COSTLY_ROWS)

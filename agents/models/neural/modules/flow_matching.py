@@ -85,7 +85,7 @@ class FlowMatching(nn.Module):
     row_sums: Tensor
     code_sums: Tensor
     residual: Tensor
-    _tames_outliers = True
+    needs_compressed_outliers = True
 
     def __init__(
         self,

@@ -10,9 +10,8 @@ from torch import nn
 
 from .....games import Batch, Space, SpaceError
 from .....games.exchange.moments import Extent
-from .....games.model_hooks import Computation, TamesOutliers, implements
+from .....games.model_hooks import Computation
 from .....games.model_traits import ModelTags, building_on_cpu
-from ...describing.description import Description
 from ...protocol import Source, State, require_at_least
 from ...seeding import seeded_for
 from ...wrapping.flat_rows import completed
@@ -63,6 +62,8 @@ class ModuleModel:
     private images fill that range already, received pixels that overshoot it are clipped. Tables are one matrix with
     standardised numbers and one-hot categories. A missing value is that of a similar row of the same class, and a
     missing label that of any similar row. Samples are converted back, and may be flat. Those of images are clipped.
+    If the class sets `needs_compressed_outliers = True`, the outliers of its images are compressed, and saturated
+    pixels are replaced.
 
     A constructor asks for tokens with a parameter `vocab_size` that has neither a default nor an option. `x` and the
     samples are then integers, `[n, length]`, and `shape` is `(length,)`. The tokens of a text are its bytes, padded
@@ -126,9 +127,8 @@ class ModuleModel:
     40
     """
 
-    _batches_classes = True
-    model_tags = ModelTags(label=True, few_exchanges=True)
-    _model_description = Description(takes_pixels=True, without_scores=_WITHOUT_SCORES)
+    at_once_generates_classes = True
+    model_tags = ModelTags(label=True, few_exchanges=True, integers="pixels", without_scores=_WITHOUT_SCORES)
 
     def __init__(
         self,
@@ -158,9 +158,9 @@ class ModuleModel:
             raise SpaceError(f"the label {label!r} must be a scalar categorical variable, and needs a parameter y")
         self.space = space
         self.label = label
-        self._requested_device = str(device)
+        self.device_as_given = str(device)
         self._anew = anew
-        self._steps_per_move = None if anew else steps  # However short, a move then completes its fit.
+        self.gradient_steps_of_move = None if anew else steps  # However short, a move then completes its fit.
         schedule = Schedule(batch, steps, warmup, rate)
         if anew:
             schedule.long_move = 1
@@ -168,7 +168,8 @@ class ModuleModel:
         if contract.asks_for_tokens(module, options or ()):
             rows = TokenArray(space, label)
         else:
-            rows = RowArray(space, label, tames_outliers=implements(module_class, TamesOutliers))
+            tames_outliers = bool(getattr(module_class, "needs_compressed_outliers", False))
+            rows = RowArray(space, label, tames_outliers=tames_outliers)
         self._jobs = Jobs(space, label, rows, schedule)
         self._history = LossHistory()
         if label is not None:  # A game takes these methods as the sign of a class variable.
@@ -191,7 +192,7 @@ class ModuleModel:
             obstacle=_obstacle(method, anew=anew),
         )
         self._stacked_kind = batch, rows.shape, is_conditional, threads
-        self._placed = Placed(design, seed, self._requested_device)
+        self._placed = Placed(design, seed, self.device_as_given)
         self._learner = Learner(self._placed, self._jobs, self._history, anew)
         self._exchanged_names: set[str] | None = None
         if tries:
@@ -307,24 +308,26 @@ class ModuleModel:
         if shares.any():  # An attack may leave none.
             self._jobs.shares = shares / shares.sum()
 
-    def _share_scale(self, extents: Mapping[str, Extent]) -> None:
+    def use_common_scale(self, extents: Mapping[str, Extent]) -> None:
+        """Fixes the scale of the rows, given the extent of each variable in the rows of all players."""
         self._jobs.rows.fix(extents)
 
     # --- what a run reports -------------------------------------------------------------------------------------------
 
     @property
-    def _wrapped(self) -> Any:
+    def model_for_user(self) -> Any:
         """The module for a user. It is on the CPU if it works there, because its code may assume that device."""
         instance = self._placed.instance
         if instance.device.type == "cpu":
             return self.network
         with building_on_cpu():
-            copied = Placed(instance.design, instance.seed, self._requested_device)
+            copied = Placed(instance.design, instance.seed, self.device_as_given)
         copied.tried(try_module)
         copied.restart(instance.seed, instance.state())
         return copied.instance.network
 
-    def _recorded_loss_curve(self) -> list[tuple[int, float]]:
+    def recorded_loss_curve(self) -> list[tuple[int, float]]:
+        """Returns pairs of a step's number and the mean loss since the previous pair."""
         return self._history.points()
 
     def _computation(self) -> Computation | None:

@@ -91,9 +91,9 @@ def module_factory(module: Any, given: Collection[str] = (), /, **defaults: Any)
     module = uncompiled(module)
     is_class = isinstance(module, type)
     takes_label = is_conditional(module if is_class else type(module))
-    description = ModuleModel._model_description
+    tags = replace(ModuleModel.model_tags, label=takes_label)
     if asks_for_tokens(module, given):
-        description = replace(description, takes_tokens=True, takes_texts=True, most_rows=COSTLY_ROWS)
+        tags = replace(tags, integers="tokens", most_rows=COSTLY_ROWS)
     of_module = without(_module_options(module), *defaults) if is_class else {}
     of_training = without(parameters_of(ModuleModel), "module", "options", "tries", *of_module)
     training_names = list(of_training)
@@ -107,8 +107,7 @@ def module_factory(module: Any, given: Collection[str] = (), /, **defaults: Any)
 
     vars(build).update(
         __signature__=Signature([*of_training.values(), *of_module.values()]),
-        model_tags=ModelTags(label=takes_label, few_exchanges=True),
-        _model_description=description,
+        model_tags=tags,
     )
     return build
 

@@ -5,11 +5,10 @@ from functools import partial
 from typing import Any
 
 from .....agents import GenerativeModel, GeneratorWithClassifier
-from .....agents.models.describing.description import describe
 from .....agents.models.texts.text_judge import TextJudge
 from .....games import Dataset, GameError, Space, StepSize
 from .....games.data.preprocessing.conversion import unbounded
-from .....games.model_traits import ModelFactory, ModelTraits, building_on_cpu, declared_tags, is_accelerator
+from .....games.model_traits import ModelFactory, ModelTraits, building_on_cpu, declares_methods, is_accelerator
 from .....games.privacy import PrivacyError
 from .....games.variables.variable import is_text
 from .....topology import require_name
@@ -84,7 +83,7 @@ def black_box(
         raise ExperimentError(
             f"model {kind!r} needs {' and '.join(lacking)}; see docs/reference/models.md for the options of each kind"
         )
-    is_undeclared = chosen.tags is not declared_tags(chosen.model) and not chosen.has_label_switch
+    is_undeclared = not declares_methods(chosen.model) and not chosen.has_label_switch
     if is_undeclared and chosen.tags.label and options.get("variables") is None and dataset.label in space:
         space = _accepted_space(chosen, space, str(dataset.label), arguments)
     return _factory(chosen, space, arguments)
@@ -214,7 +213,8 @@ def _privacy_arguments(
 
 
 def _factory(kind: ModelKind, space: Space, arguments: Mapping[str, Any]) -> ModelFactory:
-    describe(kind.model).announce(arguments)
+    if kind.tags.announce is not None:
+        kind.tags.announce(arguments)
     traits = None
     has_budget = "privacy" in arguments  # Only a built model shows whether it has an accountant.
     if kind.tags.large and isinstance(kind.model, type) and not has_budget:

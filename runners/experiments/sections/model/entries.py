@@ -6,7 +6,6 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
-from .....agents.models.describing.description import describe
 from .....games import Gossip, PlayerSpec
 from .....games.model_traits import ModelTags
 from .....games.peer_sampling import SAMPLERS
@@ -109,7 +108,7 @@ def takes_tokens(experiment: Experiment) -> bool:
     """Returns whether a generator needs arrays of integers as tokens. Kinds that cannot be loaded are left out."""
     tags = _tags_by_kind(experiment)
     kinds = [find_kind(name, options) for name, options in generators_of(experiment) if tags.get(name)]
-    return any(describe(kind.model).takes_tokens for kind in kinds)
+    return any(kind.tags.integers == "tokens" for kind in kinds)
 
 
 def unavailable_kinds(experiment: Experiment) -> list[str]:

@@ -9,7 +9,7 @@ from inspect import Parameter, isfunction
 from typing import Any, get_args
 
 from ..... import agents
-from .....agents.models.describing.description import Description, cluster_options, describe
+from .....agents.models.describing.description import cluster_options
 from .....agents.models.texts.text_model import TextNgramModel
 from .....games import StepSize
 from .....games.model_traits import ModelTags, declared_tags, members_below, tags_of
@@ -131,7 +131,7 @@ def find_kind(name: str, options: Collection[str] = ()) -> ModelKind:
     # A model of transformers with its own method `sample` is a plain module.
     if (generates and not hasattr(given, "sample")) or names_pretrained_model(name):
         model = neural("ShortRunLanguageModel")
-        return ModelKind(name, model, model.model_tags, declared=True, defaults={"model": given})
+        return ModelKind(name, model, tags_of(model), declared=True, defaults={"model": given})
     model = _load(name, options)
     tags = tags_of(model)
     declaration = declared_tags(model)
@@ -149,9 +149,9 @@ def names_pretrained_model(kind: str, folders: Collection[str] = ("",)) -> bool:
     return is_saved or ("/" in kind and ":" not in kind)
 
 
-def built_in_description(name: str) -> Description:
-    """Returns the description of a built-in kind, and an empty one for any other name. It loads no user's code."""
-    return describe(_KINDS[name]()) if name in _KINDS else Description()
+def built_in_tags(name: str) -> ModelTags:
+    """Returns the tags of a built-in kind, and the default tags for any other name. It loads no user's code."""
+    return tags_of(_KINDS[name]()) if name in _KINDS else ModelTags()
 
 
 def neural(name: str) -> Any:
@@ -166,7 +166,7 @@ def neural(name: str) -> Any:
 
 def _flow_matching() -> Any:
     factory = module_factory(neural("FlowMatching"), rate=3e-3)
-    factory._model_description = replace(factory._model_description, implied_options=cluster_options)
+    factory.model_tags = replace(factory.model_tags, implied_options=cluster_options)
     return factory
 
 

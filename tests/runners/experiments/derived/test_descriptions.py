@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import SynthesizerModel
-from nashgossip.agents.models.describing.description import Cost, Description, Recommendation
-from nashgossip.games import ModelTags
+from nashgossip.games import ModelTags, Recommendation
+from nashgossip.games.specs.recommendation import Cost
 from nashgossip.runners import ExperimentError, predict, run_data
 from nashgossip.runners.experiments.default_models import DEFAULTS, Default
 from nashgossip.runners.experiments.files.loading import dump_experiment, parse_experiment
@@ -36,8 +36,7 @@ def recommend(game):
 
 
 class NewDefault(SynthesizerModel):
-    model_tags = ModelTags(label=True, few_exchanges=True)
-    _model_description = Description(cost=Cost(start=100.0), recommend=recommend)
+    model_tags = ModelTags(label=True, few_exchanges=True, cost=Cost(start=100.0), recommend=recommend)
 
     def __init__(self, space, *, rows=10):
         super().__init__(space, make=Jitter, rows=rows)

@@ -32,7 +32,7 @@ def test_each_move_has_other_initial_weights_and_the_steps_of_the_first():
         model.learn(images(), rng(move))
         weights.append(next(model.network.parameters()).detach())
     assert not weights[0].allclose(weights[1], atol=1e-6)
-    assert model._recorded_loss_curve()[-1][0] == 6
+    assert model.recorded_loss_curve()[-1][0] == 6
 
 
 @pytest.mark.parametrize("module", [Autoencoder, GAN, Lazy])

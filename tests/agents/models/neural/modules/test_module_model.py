@@ -130,7 +130,7 @@ def test_a_stored_model_continues_exactly(module, tmp_path):
     for one in (model, restored):
         one.learn(images(1), rng(2))
     assert np.array_equal(model.generate(9, rng())["x"], restored.generate(9, rng())["x"])
-    assert model._recorded_loss_curve() == restored._recorded_loss_curve()
+    assert model.recorded_loss_curve() == restored.recorded_loss_curve()
 
 
 def test_optimisers_persist_between_moves_and_the_trial_leaves_no_trace():
@@ -201,7 +201,7 @@ def test_a_constructor_cannot_change_the_options_of_other_players():
 def test_the_loss_of_an_own_step_is_its_result(result, curve):
     model = ModuleModel(IMAGES, variant(train_step=lambda self, x: result), steps=2)
     model.learn(images(), rng())
-    assert model._recorded_loss_curve() == curve
+    assert model.recorded_loss_curve() == curve
 
 
 class Diverges(Autoencoder):

@@ -37,7 +37,7 @@ def assert_as_alone(models, alone):
     for number in range(3):
         expected = [move(model, k, number)["x"] for k, model in enumerate(alone)]
         assert np.array_equal(together(models, number), expected)
-    assert [one._recorded_loss_curve() for one in models] == [one._recorded_loss_curve() for one in alone]
+    assert [one.recorded_loss_curve() for one in models] == [one.recorded_loss_curve() for one in alone]
 
 
 @pytest.mark.slow_after(4)

@@ -167,7 +167,7 @@ def test_a_stack_differs_only_by_rounding(module):
         one._placed.instance.member.was_stacked and one._placed.instance.member.samples_alone is None for one in stacked
     )
     for one, other in zip(stacked, alone, strict=True):
-        assert np.array(one._recorded_loss_curve()) == pytest.approx(np.array(other._recorded_loss_curve()), rel=1e-4)
+        assert np.array(one.recorded_loss_curve()) == pytest.approx(np.array(other.recorded_loss_curve()), rel=1e-4)
 
 
 @pytest.mark.parametrize(("steps", "rows"), [(1, 1), (40, 1100)])

@@ -7,7 +7,7 @@ import pandas as pd
 import pytest
 import yaml
 
-from nashgossip.agents.models.describing.description import Recommendation
+from nashgossip.games import Recommendation
 from nashgossip.games.checks.privacy_caveats import privacy_caveats
 from nashgossip.games.privacy import PrivacyError
 from nashgossip.games.variables.variable import Units

@@ -107,7 +107,7 @@ class ModelTags:
         gaps: whether the space includes the variables that indicate the missing values of a table.
         numeric: whether the model rejects categorical features. A table's numeric codes are then read as numbers.
         release: what the model learns from if its player names no release: `real`, `protected` or `public` rows; see
-            `PlayerSpec.release`.
+            `PlayerSpec.release`. None means `protected` if the base class has that, and otherwise `real`.
         options_by_release: other defaults of the model's options, by the release of its player.
         privacy: how the model spends a privacy budget itself: on one `release`, or on training `steps`. It then takes
             the argument `privacy` and has an `accountant`. With None, it learns from stand-ins under the budget.
@@ -151,7 +151,7 @@ class ModelTags:
     label: bool = False
     gaps: bool = False
     numeric: bool = False
-    release: Literal["real", "protected", "public"] = "real"
+    release: Literal["real", "protected", "public"] | None = None
     options_by_release: Mapping[ReleaseKind, Mapping[str, Any]] = field(default_factory=dict, hash=False)
     privacy: Literal["release", "steps"] | None = None
     multimodal: bool = False
@@ -178,8 +178,8 @@ class ModelTags:
             raise ValueError(f"the tag modality is {self.modality!r}, expected 'table', 'arrays', 'texts' or None")
         if self.integers not in ("pixels", "tokens", None):
             raise ValueError(f"the tag integers is {self.integers!r}, expected 'pixels', 'tokens' or None")
-        if self.release not in ("real", "protected", "public"):
-            raise ValueError(f"the tag release is {self.release!r}, expected 'real', 'protected' or 'public'")
+        if self.release not in ("real", "protected", "public", None):
+            raise ValueError(f"the tag release is {self.release!r}, expected 'real', 'protected', 'public' or None")
         if self.refits:
             object.__setattr__(self, "anew", True)
 
@@ -195,7 +195,6 @@ def tags_of(model: Any) -> ModelTags:
     if not declares_methods(model):
         tags = ModelTags(
             label=bool(members_below(model, "model_tags") & _CLASS_METHODS),
-            release="protected" if tags.release == "protected" else "real",
             privacy=tags.privacy,
         )
     for declared in _declarations(model):
@@ -213,6 +212,8 @@ def _declarations(model: Any) -> list[ModelTags]:
 def _with_inherited(tags: ModelTags, parent: ModelTags) -> ModelTags:
     open_names = [name for name in _INHERITED if getattr(tags, name) is None]
     inherited = {name: value for name in open_names if (value := getattr(parent, name)) is not None}
+    if tags.release is None and parent.release is not None:  # Only a class's own declaration makes rows public.
+        inherited["release"] = "protected" if parent.release == "protected" else "real"
     return replace(tags, **inherited) if inherited else tags
 
 

@@ -359,7 +359,9 @@ class PlayerSpec:
             return "real"
         # A pair of models has the release of its generator, and a function that of the model which it builds.
         declared = tags_of(self.model.source).release
-        return tags_of(self.model.model_class).release if declared == "real" else declared
+        if declared in (None, "real"):
+            declared = tags_of(self.model.model_class).release
+        return declared or "real"
 
     @property
     def is_measured(self) -> bool:

@@ -4,7 +4,7 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from nashgossip.agents import LowRankMixtureModel, TreeModel
+from nashgossip.agents import EmpiricalModel, LowRankMixtureModel, TreeModel
 from nashgossip.games import ModelTags, Part, PartCodec, Recommendation
 from nashgossip.games.model_traits import tags_of
 from nashgossip.runners import run_data
@@ -89,7 +89,7 @@ def test_tags_derive_the_settings_and_optional_members_reach_the_run(tmp_path):
     assert run.experiment.model.options == {"players": 3, "classes": 2}
     assert [entry["samples"] for entry in run.experiment.model.players.values()] == [70] * 3
     assert min(run.model("1")) > 0
-    assert all(player.losses == ((1, 0.5), (2, 0.25)) for player in run.outcome.players)
+    assert [player["training_loss"] for player in run.players] == [[[1, 0.5], [2, 0.25]]] * 3
 
 
 @pytest.mark.slow
@@ -112,6 +112,20 @@ def test_a_subclass_inherits_the_tags_that_it_leaves_open():
     replaces = tags_of(Replaces)
     assert (replaces.label, replaces.few_exchanges) == (False, False)
     assert replaces.parts is LowRankMixtureModel.model_tags.parts
+
+
+@pytest.mark.parametrize(
+    ("parent", "given", "release"),
+    [(TreeModel, None, "protected"), (TreeModel, "real", "real"), (EmpiricalModel, None, "real")],
+)
+def test_a_subclass_with_its_own_tags_inherits_only_a_protected_release(parent, given, release):
+    class Child(parent):
+        model_tags = ModelTags(label=True, release=given)
+
+    class Grandchild(Child):
+        def learn(self, sources, rng): ...
+
+    assert tags_of(Child).release == tags_of(Grandchild).release == release
 
 
 def test_an_unknown_form_of_integers_is_refused():

@@ -17,7 +17,7 @@ from ...games.metadata.grid import PRESENT, Field
 from ...games.space import groups_of
 from ...games.variables.variable import FEWEST_ROWS
 from ...topology._support.values.mappings import by_key
-from ..models.protocol import Array, Mask
+from ..models.protocol import Array, Indices, Mask
 
 _TOLERANCE = 1e-5
 """Values are equal if they differ by this part of their column's scale, which covers a computation in float32."""
@@ -115,7 +115,7 @@ class _Index:
             is_unusual = excess >= _WIDE_MARGIN
         return np.asarray(is_unusual & (owners < FEWEST_ROWS))
 
-    def _surprisal(self, values: Array, people: Array) -> Array:
+    def _surprisal(self, values: Array, people: Indices) -> Array:
         """Returns the bits of each row under independent columns, whose frequencies come from the other people."""
         fields = [field for field in self._fields for _ in range(field.variable.size)]
         own_rows = np.bincount(people)[people]
@@ -142,7 +142,8 @@ class _Index:
         for field in self._fields:
             name = field.variable.name
             values = field.to_steps(arrays[name]).reshape(len(rows), field.variable.size)
-            if (indicator := self._indicators.get(name)) in arrays:
+            indicator = self._indicators.get(name)
+            if indicator is not None and indicator in arrays:
                 values = values * (arrays[indicator] == PRESENT)[:, None]
             columns.append(values)
         return columns[0] if len(columns) == 1 else np.hstack(columns)

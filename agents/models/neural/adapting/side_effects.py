@@ -144,8 +144,8 @@ def _spreads(first: _Trial, other: _Trial) -> bool:
     if first.random != other.random:  # The rows determine how many numbers are drawn, so the other losses differ too.
         return False
     for (part, before), (_, after) in zip(first.losses, other.losses, strict=False):
-        pairs = torch.meshgrid(after, before, indexing="ij")  # In torch 2.11, `equal_nan` does not broadcast.
-        is_known = torch.isclose(*pairs, rtol=1e-4, atol=1e-6, equal_nan=True).any(1)
+        new, old = torch.meshgrid(after, before, indexing="ij")  # In torch 2.11, `equal_nan` does not broadcast.
+        is_known = torch.isclose(new, old, rtol=1e-4, atol=1e-6, equal_nan=True).any(1)
         if int((~is_known).sum()) > (0 if part is None else 1):
             return True
     return False

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple, final
 import torch
 from numpy.typing import NDArray
 from torch import Tensor
+from torch.utils.dlpack import from_dlpack
 
 from ..tensors import as_array
 from ..trainer.adam import HeldStates, Moments, copy_moments
@@ -174,5 +175,6 @@ def _empty_table(parameter: Tensor, capacity: int) -> Table:
 
 def _tensor_in(table: NDArray[Any] | Tensor, *index: int) -> Tensor:
     """Returns a tensor in a part of an array. Unlike a view of torch, it is copied and pickled without the rest."""
-    part: Any = table[*index, ...]  # A scalar would be a copy.
-    return torch.from_dlpack(part) if isinstance(part, Tensor) else torch.from_numpy(part)
+    key: Any = (*index, ...)
+    part: Any = table[key]  # A scalar would be a copy.
+    return from_dlpack(part) if isinstance(part, Tensor) else torch.from_numpy(part)

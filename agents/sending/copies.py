@@ -147,7 +147,7 @@ class _Index:
             return excess >= _WIDE_MARGIN
         return is_unusual
 
-    def _surprisal(self, values: Array, people: Array) -> Array:
+    def _surprisal(self, values: Array, people: Indices) -> Array:
         """Returns the bits of each row under independent columns, whose frequencies come from the other people."""
         fields = [field for field in self._fields for _ in range(field.variable.size)]
         own_rows = np.bincount(people)[people]
@@ -174,7 +174,8 @@ class _Index:
         for field in self._fields:
             name = field.variable.name
             values = field.to_steps(arrays[name]).reshape(len(rows), field.variable.size)
-            if (indicator := self._indicators.get(name)) in arrays:
+            indicator = self._indicators.get(name)
+            if indicator is not None and indicator in arrays:
                 values = values * (arrays[indicator] == PRESENT)[:, None]
             columns.append(values)
         return columns[0] if len(columns) == 1 else np.hstack(columns)

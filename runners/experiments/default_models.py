@@ -52,6 +52,20 @@ def default_kind(content: dict[str, Any]) -> str | None:
     return DEFAULTS[forms.pop() if len(forms) == 1 else "arrays"].name
 
 
+def base_kind(kind: str) -> str:
+    """Returns the default generator from which a kind derives. Any other kind, or an untrusted one, is its own base."""
+    from .sections.model.kinds import BLACK_BOXES, find_kind
+
+    if kind in BLACK_BOXES:
+        return kind
+    try:
+        model = find_kind(kind).model
+    except ValueError:
+        return kind
+    bases = getattr(model, "__mro__", ())
+    return next((one.name for one in DEFAULTS.values() if find_kind(one.name).model in bases), kind)
+
+
 def with_table_models(content: dict[str, Any]) -> dict[str, Any]:
     """Gives players with only a table, or only texts, their own default if the common default is that of arrays."""
     model = content.get("model", {})

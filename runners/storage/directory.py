@@ -22,7 +22,7 @@ from .paths import RunPath, StorageError, listing, reaching, real_path
 # --- notes in about.json ---------------------------------------------------------------------------------------------
 
 FORMAT = 12
-"""The storage format that this version writes. The module `formats` converts the others."""
+"""The storage format that this version writes. The package `formats` converts the others."""
 
 
 class NewerVersionError(ValueError):

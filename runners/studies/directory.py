@@ -12,6 +12,7 @@ from typing import Any
 from ...topology._support.json_text import load_json
 from ...topology._support.permissions import make_private
 from ...topology._support.values.mappings import without
+from ..experiments.default_models import base_kind
 from ..experiments.experiment import DESCRIPTIVE_KEYS
 from ..runs.outdated import outdated_experiment
 from ..runs.provenance import about
@@ -20,7 +21,7 @@ from ..storage.atomic import write_whole
 from ..storage.credentials import without_credentials
 from ..storage.directory import is_vacant, only_writer, write_format
 from ..storage.file_names import readable
-from ..storage.formats import current_trial, may_be_mislabelled, metric_columns_of
+from ..storage.formats import current_candidate, current_trial, may_be_mislabelled, metric_columns_of
 from ..storage.paths import RunPath, listing, new_folder, run_path
 from ..storage.stored import STUDY_FILES, Stored, directory_of, holds_study
 from .columns.trial_results import FAILED, PLAYER_CURVES, Result, table_of_curves, tabulate
@@ -116,7 +117,7 @@ def _study_of(where: RunPath, file: StudyFile, results: Sequence[Result], notes:
     notes = (*_read_warnings(where), *notes, *fairness_notes(file, results))
     tables = tabulate(results, budgets_of(file.budget))
     by_player = table_of_curves(results, PLAYER_CURVES)
-    return Study(where, file, file.planned, *tables, notes, read_tuning(where), _players=by_player)
+    return Study(where, file, file.planned, *tables, notes, read_tuning(where, file), _players=by_player)
 
 
 def write_tuning(where: RunPath, tuning: Tuning) -> None:
@@ -124,14 +125,19 @@ def write_tuning(where: RunPath, tuning: Tuning) -> None:
     write_file(where / _TUNING, (json.dumps(without_credentials(asdict(tuning)), indent=1) + "\n").encode())
 
 
-def read_tuning(where: RunPath) -> Tuning | None:
+def read_tuning(where: RunPath, study: StudyFile) -> Tuning | None:
     """Returns the candidates of a study and the choices among them, or None if no choice has been made."""
     file = where / _TUNING
     if not file.is_file():
         return None
+    offered = [] if study.tune is None else [one for ones in study.tune.candidates.values() for one in ones]
     try:
         stored = load_json(file, dict)
-        return Tuning(stored["objective"], stored["seeds"], tuple(Candidate(**one) for one in stored["candidates"]))
+        candidates = []
+        for one in stored["candidates"]:
+            settings = current_candidate(one["settings"], offered, base_kind)
+            candidates.append(Candidate(**one | {"settings": settings}))
+        return Tuning(stored["objective"], stored["seeds"], tuple(candidates))
     except (ValueError, LookupError, TypeError) as error:
         raise StudyError(f"{file} is damaged ({error}); remove it and resume the study") from None
 

@@ -12,7 +12,7 @@ OWNERS = {
     "runners/experiments/sections/model/kinds.py",  # registers all kinds
     "runners/experiments/sections/model/keys.py",  # documents all kinds
     "runners/experiments/sections/model/release.py",  # chooses the private release
-    "runners/storage/formats.py",  # converts the runs whose generators had no protection
+    "runners/storage/formats/stages.py",  # converts the options that these generators had
 }
 
 

@@ -10,7 +10,7 @@ from nashgossip.runners import Cluster, Fleet, Rounds, Virtual
 from nashgossip.runners.engines.functions import ENGINES
 
 ROOT = Path(__file__).resolve().parents[2]
-ALLOWED = ("runners/engines/", "runners/experiments/", "runners/storage/formats.py")
+ALLOWED = ("runners/engines/", "runners/experiments/", "runners/storage/formats/")
 CLASSES = {"Rounds", "Virtual", "Cluster", "Fleet", "BuiltInEngine", "UserEngine"}
 OPTIONS = {one.name for kind in (Rounds, Virtual, Cluster, Fleet) for one in fields(kind)}
 

@@ -15,7 +15,7 @@ FOR_COMMANDS = (
     "runners/after_play/price_of_privacy.py",
     "runners/engines/cluster/allocation.py",
     "runners/engines/cluster/ray_internals.py",
-    "runners/storage/formats.py",
+    "runners/storage/formats/",
     "topology/_support/notes.py",
 )
 """Code that only commands run, or that writes or reads command lines."""

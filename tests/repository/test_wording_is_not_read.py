@@ -23,7 +23,7 @@ EXCEPTIONS = {
     "games/data/readers/arrays/npz.py": "an error of NumPy",
     "runners/bench/run.py": "results.json stores a note as the text `task: sentence`",
     "runners/engines/cluster/session.py": "errors of Ray",
-    "runners/storage/formats.py": "the sentences that old formats stored in place of kinds",
+    "runners/storage/formats/results.py": "the sentences that old formats stored in place of kinds",
 }
 
 

@@ -21,6 +21,7 @@ from ...storage.cache_references import with_cache_paths, with_cache_references
 from ...storage.directory import format_of, has_consent, require_readable
 from ...storage.formats import current_draft, current_experiment, is_written_out, was_repaired
 from ...storage.paths import RunPath, run_path
+from ..default_models import base_kind
 from ..experiment import (
     Experiment,
     ExperimentError,
@@ -185,7 +186,7 @@ def _load_file(
         raise ExperimentError(f"{where} cannot be read as text: {error}") from None
     stored = is_stored_file(where)
     content: dict[str, Any] = {"name": file_name(where), **_read_mapping(text, source, stored=stored)}
-    content = current_experiment(content, where.parent if stored else None)
+    content = current_experiment(content, where.parent if stored else None, base_kind=base_kind)
     if is_written_file(where):
         content = current_draft(content)
     content[SEARCH] = vars(search)

@@ -31,6 +31,7 @@ from ...experiments.sections.model.devices import on_present_devices
 from ...experiments.sections.player_names import node_named
 from ...storage.checkpoints import CheckpointStore, stores_in
 from ...storage.formats import checkpoint_settings, may_have_other_sites
+from ...storage.formats.missing_fits import load_fitted
 from ...storage.model_files import index_entry, state_of, write_index
 from ...storage.paths import RunPath
 from ..directory import MODELS, RunDirectoryError
@@ -158,7 +159,7 @@ class StoredPlayer:
         state = dict(self.state or {})
         if getattr(model, "accountant", None) is None:
             state.pop("privacy", None)  # The model is not trained further, so it needs no privacy accountant.
-        model.load(state)
+        load_fitted(model, state)
         return model
 
     def sample(self, rows: int) -> Batch:

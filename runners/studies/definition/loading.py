@@ -8,6 +8,7 @@ from pydantic import ValidationError
 
 from ....topology import UnknownNameError
 from ....topology._support.names import did_you_mean
+from ...experiments.default_models import base_kind
 from ...experiments.experiment import ExperimentError
 from ...experiments.files.built_in import built_in_names, built_in_text
 from ...experiments.files.loading import experiment_names, file_name, invalid_value
@@ -134,7 +135,7 @@ def _file_content(text: str, where: RunPath) -> dict[str, Any]:
     sections = {str(key).partition(".")[0] for key in content}
     if "experiment" not in content and not sections.isdisjoint({"topology", "data"}):
         return {"name": name, "experiment": str(where)}
-    content = current_study(content)
+    content = current_study(content, base_kind)
     if "experiment" in content and not stored:
         content["experiment"] = experiment_beside(content["experiment"], where)
     return {"name": name, **content}

@@ -79,7 +79,7 @@ class Session:
         """Chooses among the candidates by trials on validation rows. The result is None for a study without `tune`."""
         candidates = self.plan.candidates
         # Stored choices bind only once trials have been played with them.
-        binding = read_tuning(self.where) if self.finished else None
+        binding = read_tuning(self.where, self.plan.main.file) if self.finished else None
         if not candidates.trials or (binding is not None and binding.complete):
             return binding
         folder = self.where / TUNING_FOLDER

@@ -80,7 +80,7 @@ class EarlierTrials:
             try:
                 file = load_study(directory)
                 base = file.base() | only(self._plan.main.base, [SEARCH])
-                main = Plans.of(file, base, sources, read_tuning(directory))
+                main = Plans.of(file, base, sources, read_tuning(directory, file))
                 candidates = Plans.of_candidates(file, base, sources)
                 for stored in filter(_has_own_row, stored_trials(directory, main, candidates)):
                     found.setdefault(stored.plans.hash_of(stored.trial), []).append(stored)

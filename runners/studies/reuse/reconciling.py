@@ -58,7 +58,7 @@ def _changes(where: RunPath, plan: StudyPlan) -> list[str]:
         return []
     main = plan.main
     other_budget = budgets_of(load_study(played_definition(where)).budget) != budgets_of(main.file.budget)
-    if (tuning := read_tuning(where)) is not None:
+    if (tuning := read_tuning(where, main.file)) is not None:
         main = Plans.of(main.file, main.base, plan.sources, tuning)
     changes: set[str] = set()
     for _, plans, trial, result in stored_trials(where, main, plan.candidates):

@@ -2,7 +2,8 @@
 
     python -m tests.releases.outputs
 
-It adds the folders that the file lacks, so run it with the release that has stored them. Recorded values never change.
+It adds the folders that the file lacks, so run it with the release that has stored them. Recorded values never change,
+except for the rows of models that were stored without a fit, because these get the fit of the current version.
 """
 
 import contextlib

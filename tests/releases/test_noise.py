@@ -1,10 +1,12 @@
-"""Models draw the privacy noise that version 0.7.0 drew. Other noise would release a stored run's rows again."""
+"""Players draw the privacy noise that version 0.7.0 drew. Other noise would release a stored run's rows again."""
+
+from functools import partial
 
 import numpy as np
 import pytest
 
-from nashgossip.agents import LowRankMixtureModel, NaiveBayesModel, Source, TreeModel
-from nashgossip.games import Privacy, Space, Variable
+from nashgossip.agents import LowRankMixtureModel, NaiveBayesModel, Player, TreeModel
+from nashgossip.games import PlayerSpec, Privacy, Space, Variable
 from nashgossip.games.releases.queries import Queries
 
 ROWS = 300
@@ -12,9 +14,9 @@ LABEL = Variable("y", "categorical", categories=2)
 TABLE = Space((Variable("a", "categorical", categories=5), Variable("b", "binary"), LABEL))
 ARRAYS = Space((Variable("x", "real", (3,), low=0.0, high=6.0), LABEL))
 MODELS = {
-    "trees": lambda budget: TreeModel(TABLE, label="y", privacy=budget),
-    "naive-bayes": lambda budget: NaiveBayesModel(ARRAYS, label="y", privacy=budget),
-    "mixture": lambda budget: LowRankMixtureModel(ARRAYS, privacy=budget),
+    "trees": partial(TreeModel, TABLE, label="y"),
+    "naive-bayes": partial(NaiveBayesModel, ARRAYS, label="y"),
+    "mixture": partial(LowRankMixtureModel, ARRAYS),
 }
 BUDGETS = {"plain": {}, "adaptive": {"adaptive": True}}
 
@@ -30,7 +32,7 @@ RECORDED = {
 
 
 def total_noise(kind, budget, *, noise_seed=0, training_seed=0):
-    """Returns the sum of all noise that a model adds to its queries, in standard deviations."""
+    """Returns the sum of all noise that a player adds to its queries, in standard deviations."""
     noises = []
     noisy = Queries.noisy
 
@@ -44,9 +46,10 @@ def total_noise(kind, budget, *, noise_seed=0, training_seed=0):
     values = {"a": k % 5, "b": k // 3 % 2, "x": np.outer(k, [1.0, 2.0, 3.0]) % 7, "y": k % 2}
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Queries, "noisy", recording)
-        model = MODELS[kind](Privacy(8.0, seed=noise_seed, **BUDGETS[budget]))
+        model = MODELS[kind]()
         rows = model.space.batch({name: values[name] for name in model.space.names})
-        model.learn([Source(rows, 1.0, own=True)], np.random.default_rng(training_seed))
+        spec = PlayerSpec(model=MODELS[kind], data=rows, privacy=Privacy(8.0, seed=noise_seed, **BUDGETS[budget]))
+        Player(0, model, spec, seed=training_seed, index=0).open()
     return sum(noises)
 
 

@@ -6,21 +6,15 @@ import pytest
 
 from ..runners.cli.pictures import no_layout as no_layout
 from ..runners.cli.pictures import no_pictures as no_pictures
-from ..torch_draws import use_torchs_generator
 from .outputs import ARCHIVES, FILE, as_its_author, outputs_of, unpacked
 from .test_stored import digest, invoke
 
 RECORDED = json.loads(FILE.read_text("utf-8"))
 
-WITH_TORCHS_GENERATOR = {"0.9.0", "0.10.0", "0.11.0", "06947ab5", "7ee6d5e5", "b2311582"}
-"""The releases whose stored modules have given their recorded rows with other random numbers."""
-
 
 @pytest.mark.slow
 @pytest.mark.parametrize("title", ARCHIVES)
-def test_stored_folders_give_their_recorded_outputs(title, monkeypatch):
-    if title.partition("/")[0] in WITH_TORCHS_GENERATOR:
-        use_torchs_generator(monkeypatch)
+def test_stored_folders_give_their_recorded_outputs(title):
     with unpacked(ARCHIVES[title]) as folders:
         assert {f"{title}/{name}" for name in folders} == {key for key in RECORDED if key.startswith(f"{title}/")}
         for name, folder in folders.items():

@@ -21,6 +21,7 @@ from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.runs.creation import new_run
 from nashgossip.runners.runs.run import Run
 from nashgossip.runners.runs.session import Session
+from nashgossip.runners.runs.trained.stored_models import _newest_states
 from nashgossip.runners.storage.releases import RELEASES
 from nashgossip.runners.storage.tree_files import read_tree
 
@@ -93,8 +94,8 @@ def test_ray_draws_the_releases_in_tasks_and_plays_with_the_stored_ones(draws, m
     on_ray = ["play.runner=ray", "play.mode=synchronous", f"cluster.players_per_actor={PLAYERS}"]
     command("run", "plan.yaml", "--out", "run", settings=[*MODELS["trees"], *on_ray])
     assert not draws
-    models = sorted(Path("run/models/players").iterdir())
-    assert frozen([read_tree(file)["privacy"]["released"] for file in models]) == stored("run")
+    states = _newest_states(Path("run/checkpoints"))
+    assert frozen([states[k]["release"]["released"] for k in range(PLAYERS)]) == stored("run")
 
 
 @pytest.mark.slow

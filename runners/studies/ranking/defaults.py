@@ -90,14 +90,17 @@ def _unequal_keys(trials: Sequence[_Trial]) -> dict[str, list[_Trial]]:
         found = _leaving_out(key, trials)
         by_point = by_key((trial.row["point"], trial.value(key)) for trial in found)
         # A derived value may depend on the seed, and an unfinished setting has only some of its values.
-        if not set.intersection(*map(set, by_point.values())):
+        if found and not set.intersection(*map(set, by_point.values())):
             unequal[key] = found
     return unequal
 
 
 def _leaving_out(key: str, trials: Sequence[_Trial]) -> list[_Trial]:
-    """Returns the trials that leave out a key. An option concerns all trials with the same generator."""
+    """Returns the trials that leave out a key. An option or the sender concerns all trials with the same generator."""
     found = [trial for trial in trials if key in trial.values]
+    if key == "model.sender":
+        generators = {trial.row[GENERATOR] for trial in found if trial.values[key] == "pass-on"}
+        return [trial for trial in found if trial.row[GENERATOR] in generators]
     if option := key.partition(".options.")[2]:
         generators = {trial.row[GENERATOR] for trial in found}
         lacking = [trial for trial in trials if option not in trial.record.get("options", [option])]

@@ -13,7 +13,7 @@ from nashgossip.agents import TreeModel
 from nashgossip.runners import ExperimentError, load_experiment, load_study, read_study
 from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.storage.checkpoints import CheckpointStore
-from nashgossip.runners.storage.formats import current_state
+from nashgossip.runners.storage.formats import current_state, current_trial
 from nashgossip.topology import trust
 
 from ..runners.cli.pictures import no_layout as no_layout
@@ -145,6 +145,11 @@ def test_a_study_that_varies_an_old_option_resumes(key, values, column, cells, t
     assert found.table[column].to_pylist() == cells
     assert found.table["bytes"][0].as_py() == 1
     assert found.table["privacy_faithful"].to_pylist() == [None, 3]
+
+
+def test_a_trial_names_the_sender_that_was_derived():
+    row = {"derived_settings": "play.moves=3, model.options.target=rent, model.options.resample=true"}
+    assert current_trial({"row": row}, {}, {})["row"] == {"derived_settings": "play.moves=3, model.sender=pass-on"}
 
 
 def test_the_release_of_a_wrapped_generator_moves_to_its_player():

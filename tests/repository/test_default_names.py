@@ -13,6 +13,7 @@ OWNERS = {
     "runners/experiments/sections/model/keys.py",  # documents all kinds
     "runners/experiments/sections/model/release.py",  # chooses the private release
     "runners/storage/formats/stages.py",  # converts the options that these generators had
+    "runners/storage/formats/missing_fits.py",  # fits those that were stored without a fit
 }
 
 

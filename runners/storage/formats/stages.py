@@ -99,13 +99,16 @@ def study_with_stages(study: dict[str, Any], base_kind: BaseKind) -> dict[str, A
 
 
 def row_with_stages(row: Mapping[str, Any], varied: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns the row of a trial with the keys and values that its converted study varies."""
-    converted = {}
+    """Returns the row of a trial with the keys and values that its converted study varies and derives."""
+    converted: dict[str, Any] = {}
     for key, value in row.items():
         choices = varied.get(key, ())
         is_variant = isinstance(choices, list) and value not in choices and _choice_name(value) in choices
         is_moved = key not in varied and _stage_key(key) in varied
         converted |= _with_varied({key: value}, {key}) if is_variant or is_moved else {key: value}
+    if isinstance(derived := row.get("derived_settings"), str):
+        derived = re.sub(r"model\.options\.target=[^=]*, (?=model\.options\.resample=true)", "", derived)
+        converted["derived_settings"] = derived.replace(".options.resample=true", ".sender=pass-on")
     return converted
 
 
@@ -252,7 +255,7 @@ def _with_varied(value: Any, changed: set[str]) -> Any:
         return [_with_varied(inner, changed) for inner in value]
     if not isinstance(value, dict):
         return (_stage_key(value) or value) if isinstance(value, str) and value in changed else value
-    converted = {}
+    converted: dict[str, Any] = {}
     for key, inner in value.items():
         if key in changed:
             converted[_stage_key(key) or key] = _varied_value(key, inner)

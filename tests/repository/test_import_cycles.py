@@ -157,6 +157,7 @@ FEATURES = [
     "runners/answers",
     "runners/network",
     "runners/scoring",
+    "runners/storage/formats/missing_fits",
     "runners/storage/model_cache",
 ]
 """The files and folders of the core and of the features. The longest name counts. All others stand above the core."""

@@ -142,8 +142,7 @@ def test_no_formula_is_used_for_moves_that_training_lengthens():
 @pytest.mark.slow
 def test_under_a_privacy_budget_neither_messages_nor_their_times_depend_on_the_network():
     budget = Privacy(50.0, clip=10.0, seed=0)
-    generator = partial(LowRankMixtureModel, privacy=budget)
-    private = partial(game_with, classes=lambda k: [k] * 200, generator=generator, privacy=budget)
+    private = partial(game_with, classes=lambda k: [k] * 200, privacy=budget)
     assert messages_of(private(CONTINUAL), network=LOSSY) == messages_of(private(), network=LOSSY)
     assert messages_of(game_with(CONTINUAL), network=LOSSY) != messages_of(game_with(), network=LOSSY)
 

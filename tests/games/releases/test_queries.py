@@ -1,16 +1,19 @@
 """The Gaussian mechanism: the sensitivity of each query, the account, and the budget of whole releases."""
 
+from functools import partial
+
 import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from hypothesis.extra.numpy import arrays
 
-from nashgossip.agents import LowRankMixtureModel, Source, TreeModel
+from nashgossip.agents import LowRankMixtureModel, TreeModel
 from nashgossip.games import Bernoulli, Privacy, Space, Variable
 from nashgossip.games.privacy import released_mean
 from nashgossip.games.releases.queries import Queries, gaussian_mechanism
 
+from ...agents.single_player import new_player
 from ...transcripts import Transcript
 
 pytestmark = pytest.mark.filterwarnings("ignore::nashgossip.games.privacy.PrivacyWarning")
@@ -153,7 +156,7 @@ def learned(model_class, **options):
         rng = np.random.default_rng(0)
         space = Space((Variable("c", "categorical", categories=2), Variable("x", "real", (3,), low=0.0, high=1.0)))
         batch = space.batch({"c": rng.integers(2, size=rows), "x": rng.random((rows, 3))})
-        model_class(space, privacy=budget, **options).learn([Source(batch, 1.0, own=True)], rng)
+        new_player(partial(model_class, space, **options), batch, privacy=budget).open()
 
     return release
 

@@ -45,7 +45,7 @@ def rows_of(labels, seed=0):
 def mixtures(exchange, graph=None):
     """Player i has 20 + 10 i rows of class i."""
     graph = attach_alpha(graph or nx.cycle_graph(4), 0.25)
-    model = partial(LowRankMixtureModel, SPACE, rank=2, covariance="separate", faithful=True)
+    model = partial(LowRankMixtureModel, SPACE, rank=2, covariance="separate")
     common = {"samples": SAMPLES, "gossip": Gossip(encoding="compact-8"), "personal": SAME, "exchange": exchange}
     return Game(graph, {i: PlayerSpec(model=model, data=rows_of([i] * (20 + 10 * i), i), **common) for i in graph})
 
@@ -183,7 +183,7 @@ def test_a_damaged_message_never_stops_the_receiver(method):
 
 @pytest.mark.parametrize("covariance", ["separate", "pooled", "shared"])
 def test_a_part_generates_like_its_mixture_and_holds_no_fingerprint(covariance):
-    model = LowRankMixtureModel(SPACE, covariance=covariance, faithful=True)
+    model = LowRankMixtureModel(SPACE, covariance=covariance)
     model.learn([Source(rows_of([2] * 60), 1.0, own=True)], np.random.default_rng(0))
     (part,) = parts_of(model, 60.0, 10**6)
     rows = read_part(model, part.data)(50, np.random.default_rng(1))

@@ -35,7 +35,7 @@ MODELS = {
     "naive Bayes": (partial(NaiveBayesModel, SPACE, label="c", smoothing=1e-6), FITTED),
     "trees": (partial(TreeModel, SPACE, label="c"), FITTED),
     "trees with equal priors": (partial(TreeModel, SPACE, label="c", prior="equal"), np.full(3, 1 / 3)),
-    "mixture": (partial(LowRankMixtureModel, SPACE, covariance="separate", faithful=True), FITTED),
+    "mixture": (partial(LowRankMixtureModel, SPACE, covariance="separate"), FITTED),
     "mixture under skew": (partial(LowRankMixtureModel, SPACE, covariance="shared"), np.full(3, 1 / 3)),
 }
 

@@ -18,7 +18,7 @@ IMAGES = Space((LABEL, Variable("x", "real", (8, 8))))
 
 
 def fitted(*sources, space=None, **options):
-    model = LowRankMixtureModel(space or sources[0].batch.space, faithful=True, **options)
+    model = LowRankMixtureModel(space or sources[0].batch.space, **options)
     model.learn(sources, np.random.default_rng(0))
     return model
 

@@ -11,7 +11,7 @@ BOTH = Space((LABEL, A, B))
 
 
 def fitted(space, *sources, **options):
-    model = LowRankMixtureModel(space, faithful=True, **options)
+    model = LowRankMixtureModel(space, **options)
     model.learn(sources, np.random.default_rng(0))
     return model
 

@@ -20,7 +20,7 @@ def rows_of(x, y):
 
 def fitted(x, y, *received):
     rows = rows_of(x, y)
-    model = LowRankMixtureModel(rows.space, covariance="shared", faithful=True)
+    model = LowRankMixtureModel(rows.space, covariance="shared")
     model.learn([Source(rows, 1.0, own=True), *(Source(one, 1.0) for one in received)], np.random.default_rng(0))
     return model
 

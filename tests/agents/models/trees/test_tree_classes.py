@@ -1,5 +1,7 @@
 """`TreeModel` as a classifier: its class prior, and its independence of how a table is written."""
 
+from functools import partial
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -8,6 +10,7 @@ from nashgossip.agents import Source, TreeModel
 from nashgossip.games import Dataset, Space, Variable
 
 from ....trees import frozen, through_a_file
+from ...single_player import trained_player
 
 SPACE = Space((Variable("x", "binary"), Variable("y", "categorical", categories=4)))
 TRAINING_ROWS = 600
@@ -34,10 +37,10 @@ def trained(sources, **options):
 )
 def test_prior_survives_a_checkpoint_and_changes_no_generated_row(prior, odds, tmp_path):
     model = TreeModel(SPACE, label="y", prior=prior)
-    model.load(through_a_file(trained([OWN, RECEIVED], prior=prior, faithful=True).state(), tmp_path))
+    model.load(through_a_file(trained([OWN, RECEIVED], prior=prior).state(), tmp_path))
     one_row = 1 / len(OWN.batch)
     assert model.class_probabilities(OWN.batch)[0] == pytest.approx(np.divide(odds, sum(odds)), abs=one_row)
-    plain = trained([OWN, RECEIVED], faithful=True).generate(50, np.random.default_rng(1))
+    plain = trained([OWN, RECEIVED]).generate(50, np.random.default_rng(1))
     assert frozen(model.generate(50, np.random.default_rng(1))) == frozen(plain)
 
 
@@ -78,10 +81,10 @@ def people():
 
 
 def accuracies(frame):
-    """Returns the test accuracy of a model, and of a second model that learns only from the rows of the first."""
+    """Returns the test accuracy of a model of protected rows, and of one that learns only from the rows of the first."""
     rows = Dataset.of(frame, "y", model_gaps=True).batch
     test = rows.select(slice(TRAINING_ROWS, None))
-    sender = trained([Source(rows.select(slice(TRAINING_ROWS)), 1.0, own=True)])
+    sender = trained_player(partial(TreeModel, rows.space, label="y"), rows.select(slice(TRAINING_ROWS))).model
     receiver = trained([Source(sender.generate(2000, np.random.default_rng(1)), 1.0)], prior="equal", effect_scale=2.5)
     return np.array([np.mean(m.class_probabilities(test).argmax(axis=1) == test["y"]) for m in (sender, receiver)])
 

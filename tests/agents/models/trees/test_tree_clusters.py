@@ -1,20 +1,22 @@
-"""The local Gaussians of the table model."""
+"""The local Gaussians of the table model, which learns from protected rows as it does in a game."""
 
 import itertools
+from functools import partial
 
 import numpy as np
 import pandas as pd
 import pytest
 from scipy.stats import multivariate_normal
 
-from nashgossip.agents import Source, TreeModel, check_model
+from nashgossip.agents import TreeModel, check_model
 from nashgossip.agents.models.trees.clustered.copula import Copula
 from nashgossip.games import Dataset, Space, Variable
 
+from ...single_player import trained_player
+
 
 def fitted(batch, label=None, clusters=True):
-    model = TreeModel(batch.space, label=label, clusters=clusters)
-    model.learn([Source(batch, 1.0, own=True)], np.random.default_rng(0))
+    model = trained_player(partial(TreeModel, batch.space, label=label, clusters=clusters), batch).model
     assert (model.state()["chain"]["clusters"] is not None) == clusters
     return model
 
@@ -92,7 +94,7 @@ def test_rules_codes_missing_values_and_class_shares_are_kept():
 @pytest.mark.slow
 def test_the_default_options_keep_the_contract_of_models():
     space = Space((Variable("x", "real", (2,)), Variable("y", "categorical", categories=2)))
-    check_model(lambda: TreeModel(space, label="y", clusters=True, resample=True))
+    check_model(lambda: TreeModel(space, label="y", clusters=True))
 
 
 def test_many_rows_in_many_clusters_get_the_likelihoods_of_single_rows():
@@ -108,7 +110,6 @@ def test_clusters_keep_the_share_of_a_rare_category():
     real = pd.DataFrame(rng.normal(size=(4000, 3)), columns=list("uvw"))
     real = real.assign(flag=np.where(np.arange(4000) < 400, "yes", "no"), y=["a", "b"] * 2000)
     data = Dataset.of(real, "y")
-    model = TreeModel(data.batch.space, label="y", clusters=True)
-    model.learn([Source(data.batch, 1.0, own=True)], rng)
+    model = trained_player(partial(TreeModel, data.batch.space, label="y", clusters=True), data.batch).model
     flags = data.table(model.generate(100_000, rng))["flag"]
     assert (flags == "yes").mean() == pytest.approx(0.1, abs=2 * np.sqrt(0.09 / 4000))  # 4,000 stand-ins

@@ -1,5 +1,7 @@
 """The tree model keeps a column that is a monotone function of another."""
 
+from functools import partial
+
 import numpy as np
 import pytest
 
@@ -7,6 +9,8 @@ from nashgossip.agents import Source, TreeModel
 from nashgossip.games import Dataset
 from nashgossip.games.data.preprocessing.schemas.rules import breaks, find_rules
 from nashgossip.games.metadata.grid import Grid
+
+from ...single_player import respond, trained_player
 
 FUNCTIONS = {
     "logarithm": lambda x: np.log(x).round(4),
@@ -26,13 +30,14 @@ def table(function, rng, *, repeated=False):
 
 
 def fitted(data, rng):
-    """The first of two models that have exchanged rows twice."""
-    models, sent = [TreeModel(data.batch.space) for _ in range(2)], [[], []]
-    for _ in range(3):
-        for k, model in enumerate(models):
-            model.learn([Source(data.batch.select(np.arange(k, 400, 2)), 0.5, own=True), *sent[1 - k]], rng)
-        sent = [[Source(model.generate(500, rng), 0.5)] for model in models]
-    return models[0]
+    """The model of the first of two players that have protected their rows, and exchanged messages twice."""
+    model = partial(TreeModel, data.batch.space)
+    players = [trained_player(model, data.batch.select(np.arange(k, 400, 2)), seed=k) for k in range(2)]
+    for _ in range(2):
+        sent = [Source(player.model.generate(500, rng), 0.5) for player in players]
+        for k, player in enumerate(players):
+            respond(player, [sent[1 - k]])
+    return players[0].model
 
 
 def agreement(data, batch, name):

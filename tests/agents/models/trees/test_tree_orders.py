@@ -1,14 +1,18 @@
 """The rules that one column never exceeds another."""
 
+from functools import partial
+
 import numpy as np
 import pandas as pd
 import pytest
 
-from nashgossip.agents import Source, TreeModel
+from nashgossip.agents import TreeModel
 from nashgossip.agents.models.trees.chain import Chain
 from nashgossip.agents.models.trees.orders import OrderRules
 from nashgossip.games import Dataset
 from nashgossip.games.metadata.grid import EMPTY, PRESENT, Cells
+
+from ...single_player import trained_player
 
 
 @pytest.mark.parametrize("seed", range(5))
@@ -32,8 +36,7 @@ def test_spectra_keep_thousands_of_rules_with_few_draws(monkeypatch):
     shapes = [np.ones(80), channels / 80, np.exp(-(((channels - 32) / 6) ** 2)), np.exp(-(((channels - 52) / 16) ** 2))]
     real = (rng.uniform([2, 0.2, 0, 0.3], [4, 0.6, 0.15, 0.7], (50, 4)) @ shapes).round(5)
     data = Dataset.of(pd.DataFrame(real).add_prefix("nm"), model_gaps=True)
-    model = TreeModel(data.batch.space, clusters=True)
-    model.learn([Source(data.batch, 1.0, own=True)], rng)
+    model = trained_player(partial(TreeModel, data.batch.space, clusters=True), data.batch).model
     drawn = []
     draw = Chain.draw
 

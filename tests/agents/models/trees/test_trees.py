@@ -1,16 +1,19 @@
-"""`TreeModel`: what it reproduces of a table, its conditional distributions, and its privacy mechanism."""
+"""`TreeModel`: what it reproduces of a table, with and without protection, and its conditional distributions."""
+
+from functools import partial
 
 import numpy as np
 import pandas as pd
 import pytest
 
 from nashgossip.agents import Source, TreeModel, check_model
-from nashgossip.games import Dataset, Privacy, Space
+from nashgossip.games import Dataset, Space
 from nashgossip.games.data.partition.private_rows import by_variables
 from nashgossip.games.data.preprocessing.schemas.rules import find_rules
 from nashgossip.games.metadata.grid import Grid
-from nashgossip.games.privacy import noise_multiplier
 from nashgossip.runners.storage.checkpoints import CheckpointStore
+
+from ...single_player import respond, trained_player
 
 
 def patients(n=600, seed=0):
@@ -35,22 +38,19 @@ def patients(n=600, seed=0):
     )
 
 
-def sources(data):
-    present = np.ones((len(data), len(data.batch.space.names)), bool) if data.gaps is None else ~data.gaps
-    return [Source(rows, len(rows) / len(data), own=True) for rows in by_variables(data.batch, present)]
+def parts(data):
+    return (data.batch,) if data.gaps is None else tuple(by_variables(data.batch, ~data.gaps))
 
 
-def fitted(frame, label=None, **options):
-    data = Dataset.of(frame, label, model_gaps=True, schema=options.pop("schema", None))
-    model = TreeModel(data.batch.space, label=label, **options)
-    model.learn(sources(data), np.random.default_rng(0))
-    return data, model
+def fitted(frame, label=None, release="real"):
+    data = Dataset.of(frame, label, model_gaps=True)
+    return data, trained_player(partial(TreeModel, data.batch.space, label=label), parts(data), release=release).model
 
 
-@pytest.fixture(scope="module")
-def clinic():
+@pytest.fixture(scope="module", params=["real", "protected"])
+def clinic(request):
     real = patients()
-    data, model = fitted(real, "outcome")
+    data, model = fitted(real, "outcome", request.param)
     return real, data, model, data.table(model.generate(4000, np.random.default_rng(1)))
 
 
@@ -129,45 +129,11 @@ def test_it_keeps_the_contract_of_models():
     assert check_model(lambda: TreeModel(data.batch.space, label="outcome"))
 
 
-SCHEMA = {
-    "columns": {
-        "age": {"kind": "real", "bounds": [0, 110], "decimals": 0},
-        "city": {"kind": "categorical", "categories": ["Oslo", "Bergen", "Rome", "Milan"]},
-        "country": {"kind": "categorical", "categories": ["NO", "IT"]},
-    }
-}
-
-
-def test_with_a_budget_the_private_rows_are_read_once():
-    frame = patients(3000)[["age", "city", "country"]]
-    data, model = fitted(frame, schema=SCHEMA, privacy=Privacy(5.0, seed=1))
-    first = data.table(model.generate(2000, np.random.default_rng(0)))
-    assert (first.city.isin(["Oslo", "Bergen"]) == (first.country == "NO")).mean() > 0.95
-    assert first.age.mean() == pytest.approx(frame.age.mean(), abs=2)
-    others = Dataset.of(frame.assign(age=20), schema=SCHEMA, model_gaps=True)
-    model.learn(sources(others), np.random.default_rng(0))
-    assert data.table(model.generate(2000, np.random.default_rng(0))).equals(first)
-
-
-def test_the_noise_of_all_releases_adds_up_to_the_budget(monkeypatch):
-    """A row changes each released table by at most 1, so the values of 1/σ² must sum to that of the budget."""
-    scales = []
-
-    def recording(exact, deviation):
-        scales.append(deviation)
-        return exact
-
-    monkeypatch.setattr("nashgossip.games.privacy.gaussian_mechanism", lambda rng: recording)
-    fitted(patients(500)[["age", "city", "country"]], schema=SCHEMA, privacy=Privacy(1.0, 1e-5, seed=1))
-    assert len(scales) == 3 + 3 + 2
-    assert sum(scale**-2 for scale in scales) == pytest.approx(noise_multiplier(1.0, 1e-5) ** -2)
-
-
 def test_rounded_values_that_repeat_in_messages_do_not_become_a_closed_list():
     rng = np.random.default_rng(0)
     data = Dataset.of({"bmi": rng.normal(27, 4, 660).round(1), "age": rng.integers(20, 80, 660)}, model_gaps=True)
     own, received = data.batch.select(slice(60)), data.batch.select(slice(60, None))
-    model = TreeModel(data.batch.space, faithful=True)
+    model = TreeModel(data.batch.space)
     model.learn([Source(own, 0.3, own=True), Source(received, 0.7)], rng)
     seen, generated = data.table(data.batch)["bmi"], data.table(model.generate(5000, rng))["bmi"]
     assert set(generated) - set(seen)
@@ -183,7 +149,7 @@ def test_the_sampling_noise_of_a_message_is_fitted_no_more_than_that_of_private_
     rows = answers(2500, np.random.default_rng(0))
     train, test, densities = rows.select(slice(500)), rows.select(slice(500, None)), []
     for own in (True, False):
-        model = TreeModel(rows.space, faithful=True)
+        model = TreeModel(rows.space)
         model.learn([Source(train, 1.0, own=own)], np.random.default_rng(0))
         densities.append(model.log_density(test))
     assert densities[1] == pytest.approx(densities[0])
@@ -195,13 +161,11 @@ def test_iid_players_gain_by_gossiping(samples):
     rng = np.random.default_rng(0)
     rows = answers(720 + 4000, rng)
     owned, test = [rows.select(slice(k, 720, 3)) for k in range(3)], rows.select(slice(720, None))
-    models = [TreeModel(rows.space) for _ in owned]
-    for model, own in zip(models, owned, strict=True):
-        model.learn([Source(own, 1.0, own=True)], rng)
-    alone = np.mean([model.log_density(test) for model in models], axis=0)
+    players = [trained_player(partial(TreeModel, rows.space), own, seed=k) for k, own in enumerate(owned)]
+    alone = np.mean([player.model.log_density(test) for player in players], axis=0)
     for _ in range(5):
-        messages = [Source(model.generate(samples, rng), 0.35) for model in models]
-        for k, model in enumerate(models):
-            model.learn([Source(owned[k], 0.3, own=True), messages[k - 1], messages[k - 2]], rng)
-    gains = np.mean([model.log_density(test) for model in models], axis=0) - alone
+        messages = [Source(player.model.generate(samples, rng), 0.35) for player in players]
+        for k, player in enumerate(players):
+            respond(player, [messages[k - 1], messages[k - 2]])
+    gains = np.mean([player.model.log_density(test) for player in players], axis=0) - alone
     assert gains.mean() > 3 * gains.std() / np.sqrt(len(gains))

@@ -1,11 +1,12 @@
-"""`TreeModel` with an adaptive budget: the privacy of its release, what it keeps of a table, and its messages."""
+"""The release of a table under an adaptive budget: its privacy, what it keeps, and the messages that pass it on."""
+
+from functools import partial
 
 import numpy as np
 import pandas as pd
 import pytest
 
-from nashgossip.agents import Source, TreeModel, check_model
-from nashgossip.agents.models.checkpoints import checkpoint_of, restore
+from nashgossip.agents import Source, TreeModel
 from nashgossip.agents.releases.tables.marginals import private_rows
 from nashgossip.games import Dataset, Privacy, Space, Variable
 from nashgossip.games.metadata.grid import EMPTY, UNKNOWN, Cells, Grid
@@ -13,7 +14,9 @@ from nashgossip.games.privacy import noise_multiplier
 
 from ....stored_states import through_store
 from ....transcripts import Transcript
-from .test_tree_rules import broken, loaded, people, shuffled, sources
+from ...models.trees.test_tree_rules import broken, loaded, people, shuffled
+from ...models.trees.test_trees import parts
+from ...single_player import listen, message, new_player, respond, trained_player
 
 BUDGET = Privacy(4.0, seed=1, adaptive=True)
 SIGMA = noise_multiplier(BUDGET.epsilon, BUDGET.delta)
@@ -128,9 +131,9 @@ def test_target_with_a_large_offset_stays_predictable():
 @pytest.mark.parametrize("label", ["status", None])
 def test_messages_keep_declared_bounds_and_rules_that_the_rows_break(rows, epsilon, label):
     data = loaded(shuffled(people(rows)))
-    model = TreeModel(data.batch.space, label=label, resample=True, privacy=Privacy(epsilon, adaptive=True, seed=0))
-    model.learn(sources(data), np.random.default_rng(0))
-    sent = data.table(message(model, 500))
+    model = partial(TreeModel, data.batch.space, label=label)
+    player = trained_player(model, parts(data), sender="pass-on", privacy=Privacy(epsilon, adaptive=True, seed=0))
+    sent = data.table(message(player, 500))
     assert broken(sent) == 0
     assert sent.age.between(0, 99).all()
     assert sent.income.dropna().between(1, 10_000).all()
@@ -145,25 +148,17 @@ def gaussians(n, classes=(0, 1), seed=0):
     return SPACE.batch({"x": np.random.default_rng(seed).normal(y[:, None], size=(n, 2)), "y": y})
 
 
-def unfitted():
-    return TreeModel(SPACE, label="y", resample=True, privacy=BUDGET)
-
-
-def fitted(own, *received):
-    model = unfitted()
-    model.learn([Source(own, 0.5, own=True), *(Source(one, 0.5) for one in received)], np.random.default_rng(0))
-    return model
-
-
-def message(model, n=400):
-    return model._generate_message(n, np.random.default_rng(1))
+def player_of(own):
+    return new_player(partial(TreeModel, SPACE, label="y"), own, sender="pass-on", privacy=BUDGET)
 
 
 def test_received_rows_are_passed_on_unchanged_over_two_hops():
     sent = first = gaussians(1000, classes=[2])
     for hop in (1, 2):
         own = gaussians(400, seed=hop)
-        sent = message(fitted(own, sent), 1000)
+        player = player_of(own)
+        respond(player, [Source(sent, 0.5)])
+        sent = message(player, 1000)
         assert not np.isin(sent["x"], own["x"]).any()
         passed = np.isin(sent["x"][:, 0], first["x"][:, 0])
         assert passed.mean() == pytest.approx(0.5**hop, abs=4 * np.sqrt(0.25 / 1000))
@@ -172,22 +167,18 @@ def test_received_rows_are_passed_on_unchanged_over_two_hops():
 
 @pytest.mark.slow_after(1)
 @pytest.mark.parametrize("has_received", [True, False])
-@pytest.mark.parametrize("of_player", [True, False])
-def test_checkpoint_restores_messages_predictions_and_the_release(tmp_path, has_received, of_player):
-    own, other = gaussians(400), gaussians(300, classes=[1, 2], seed=1)
-    model, restored = fitted(own, *[other] * has_received), unfitted()
-    if of_player:
-        restore(restored, through_store(checkpoint_of(model, [own]), tmp_path), [own])
-    else:
-        restored.load(through_store(model.state(), tmp_path))
-    assert message(restored) == message(model)
-    np.testing.assert_array_equal(restored.class_probabilities(other), model.class_probabilities(other))
-    for one, private in ((model, own), (restored, gaussians(400, seed=5))):  # The private rows are not read again.
-        one.learn([Source(private, 0.3, own=True), Source(other, 0.7)], np.random.default_rng(2))
-    assert message(restored) == message(model)
-    np.testing.assert_array_equal(restored.class_probabilities(other), model.class_probabilities(other))
-
-
-@pytest.mark.slow
-def test_model_with_resample_keeps_the_protocol():
-    assert check_model(unfitted)
+def test_checkpoint_restores_messages_predictions_and_the_release(tmp_path, has_received):
+    other = gaussians(300, classes=[1, 2], seed=1)
+    received = [Source(other, 0.5)] * has_received
+    player = player_of(gaussians(400))
+    respond(player, received)
+    restored = player_of(gaussians(400, seed=5))  # The private rows are not read again.
+    listen(restored, received)
+    restored.load(through_store(player.state(), tmp_path))
+    for _ in range(2):
+        assert message(restored, 400) == message(player, 400)
+        np.testing.assert_array_equal(
+            restored.model.class_probabilities(other), player.model.class_probabilities(other)
+        )
+        for one in (player, restored):
+            respond(one, [Source(other, 0.7)])

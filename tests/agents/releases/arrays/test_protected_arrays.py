@@ -1,4 +1,6 @@
-"""The default protection of the mixture, against attacks that know the candidates and against the private rows."""
+"""The protected release of arrays, against attacks that know the candidates and against the private rows."""
+
+from functools import partial
 
 import numpy as np
 import pytest
@@ -9,11 +11,12 @@ from sklearn.linear_model import Ridge
 from sklearn.metrics import roc_auc_score
 from sklearn.neighbors import KNeighborsClassifier
 
-from nashgossip.agents import LowRankMixtureModel, Source, check_model
+from nashgossip.agents import LowRankMixtureModel, Source
 from nashgossip.agents.releases.arrays.protected.noise import noisy_covariance, noisy_mean
-from nashgossip.agents.models.protocol import TooFewRowsError
 from nashgossip.games import Space, SpaceError, Variable
 from nashgossip.runners import run_experiment
+
+from ...single_player import message, stand_ins, trained_player
 
 LABEL = Variable("c", "categorical", categories=3)
 
@@ -22,14 +25,17 @@ def rows_of(x, y=0):
     return Space((LABEL, Variable("x", "real", x.shape[1:]))).batch({"c": np.resize(y, len(x)), "x": x})
 
 
-def fitted(rows, *received, seed=0, **options):
-    model = LowRankMixtureModel(rows.space, covariance="shared", **options)
-    model.learn([Source(rows, 1.0, own=True), *(Source(one, 1.0) for one in received)], np.random.default_rng(seed))
-    return model
+def player_of(rows, *received, label=None, **settings):
+    model = partial(LowRankMixtureModel, rows.space, label=label, covariance="shared")
+    return trained_player(model, rows, [Source(one, 0.5) for one in received], **settings)
 
 
-def generated(x, y=0, n=4000, **options):
-    return fitted(rows_of(x, y), **options).generate(n, np.random.default_rng(1))
+def fitted(rows, *received, **settings):
+    return player_of(rows, *received, **settings).model
+
+
+def generated(x, y=0, n=4000, **settings):
+    return fitted(rows_of(x, y), **settings).generate(n, np.random.default_rng(1))
 
 
 def images(n, channels=()):
@@ -60,10 +66,12 @@ def worst_auc(candidates, sent, members):
 @pytest.mark.parametrize(
     "candidates", [images(240), images(240, (3,)), features(240)], ids=["grey", "colour", "vectors"]
 )
-def test_moments_of_many_messages_reveal_members_only_of_a_faithful_model(candidates):
-    assert worst_auc(candidates, generated(candidates[:120], faithful=True)["x"], 120) > 0.9
+def test_moments_of_many_messages_reveal_members_only_without_protection(candidates):
+    assert worst_auc(candidates, generated(candidates[:120], release="public")["x"], 120) > 0.9
+    (source,) = stand_ins(player_of(rows_of(candidates[:120])))
     ideal, error = norm.cdf(np.sqrt(0.4 / 2)), 1 / np.sqrt(6 * 120)  # The mean of a class has the exposure 0.4.
-    assert worst_auc(candidates, generated(candidates[:120])["x"], 120) < ideal + 2 * error
+    for sent in (source.batch, generated(candidates[:120])):
+        assert worst_auc(candidates, sent["x"], 120) < ideal + 2 * error
 
 
 def test_the_noise_of_a_mean_bounds_the_best_test_of_an_attacker_who_knows_all_other_rows():
@@ -87,21 +95,20 @@ def test_few_statistics_of_many_rows_get_no_noise():
 
 def test_the_same_rows_get_the_same_noise_in_every_move_and_run_and_other_rows_get_other_noise():
     x = features(60)
-    model = fitted(rows_of(x))
-    first = model.state()
-    model.learn([Source(rows_of(x), 0.5, own=True)], np.random.default_rng(1))
-    np.testing.assert_equal(model.state(), first)
-    np.testing.assert_equal(fitted(rows_of(x), seed=2).state(), first)
+    player = player_of(rows_of(x))
+    (first,) = stand_ins(player)
+    player.move()
+    assert stand_ins(player) == stand_ins(player_of(rows_of(x), seed=2)) == [first]
     x[0, 0] += 1e-6
-    model.learn([Source(rows_of(x), 1.0, own=True)], np.random.default_rng(0))
-    shift = model.state()["mixture"]["scales"][0]["centre"] - first["mixture"]["scales"][0]["centre"]
-    assert np.abs(shift).mean() > 0.01
+    (other,) = stand_ins(player_of(rows_of(x)))
+    shift = other.batch["x"].mean(axis=0) - first.batch["x"].mean(axis=0)
+    sampling_error = np.sqrt(2 * first.batch["x"].var(axis=0).mean() / len(first.batch))
+    assert np.abs(shift).mean() > 0.01 + sampling_error
 
 
 def test_received_rows_are_passed_on_unchanged():
     x = images(2300)
-    model = fitted(rows_of(x[:100]), rows_of(x[100:], 1), resample=True)
-    sent = model._generate_message(1000, np.random.default_rng(0))
+    sent = message(player_of(rows_of(x[:100]), rows_of(x[100:], 1), sender="pass-on"), 1000)
     received = {row.tobytes() for row in x[100:]}
     assert [row.tobytes() in received for row in sent["x"]] == (sent["c"] == 1).tolist()
     assert not {row.tobytes() for row in x[:100]} & {row.tobytes() for row in sent["x"]}
@@ -179,10 +186,8 @@ def test_rows_that_lack_a_variable_or_the_label_still_count():
     c = rng.integers(2, size=1500)
     rows = Space((LABEL, a, b)).batch({"c": c, **{v: rng.normal(size=(1500, 2)) + 6 * c[:, None] for v in "ab"}})
     spaces = Space((LABEL, a)), Space((LABEL, a, b)), Space((a, b))
-    model = LowRankMixtureModel(rows.space)
-    parts = [rows.select(slice(k, None, 3)).restrict(space) for k, space in enumerate(spaces)]
-    model.learn([Source(part, 1 / 3, own=True) for part in parts], rng)
-    made = model.generate(2000, rng)
+    parts = tuple(rows.select(slice(k, None, 3)).restrict(space) for k, space in enumerate(spaces))
+    made = trained_player(partial(LowRankMixtureModel, rows.space), parts).model.generate(2000, rng)
     for name in "ab":
         residuals = made[name] - 6 * made["c"][:, None]
         np.testing.assert_allclose(residuals.mean(axis=0), 0, atol=0.2)
@@ -191,15 +196,8 @@ def test_rows_that_lack_a_variable_or_the_label_still_count():
 
 def test_a_player_with_fewer_than_five_rows_passes_only_received_rows_on():
     x = features(109)
-    with pytest.raises(TooFewRowsError, match="faithful"):
-        fitted(rows_of(x[:4]))
+    assert not player_of(rows_of(x[:4])).ready
     assert fitted(rows_of(x[:4]), rows_of(x[4:], 1)).class_shares().tolist() == [0, 1, 0]
-
-
-@pytest.mark.slow
-def test_the_model_keeps_the_contract_when_it_passes_rows_on():
-    space = Space((LABEL, Variable("x", "real", (6, 6, 3), low=0.0, high=1.0), Variable("bits", "binary", (5,))))
-    assert check_model(lambda: LowRankMixtureModel(space, covariance="shared", resample=True), rows=200)
 
 
 def test_rare_categories_beside_an_array_are_not_generated():
@@ -247,10 +245,10 @@ def test_a_heavy_tail_stays_within_a_small_multiple_of_the_largest_value():
     assert generated(x)["x"].max() < 2 * x.max()
 
 
-@pytest.mark.parametrize("faithful", [False, True])
-def test_zeros_are_generated_exactly(faithful):
+@pytest.mark.parametrize("release", ["protected", "public"])
+def test_zeros_are_generated_exactly(release):
     x = np.random.default_rng(0).normal(size=(1000, 8)).clip(min=0)
-    made = generated(x, faithful=faithful)["x"]
+    made = generated(x, release=release)["x"]
     assert made[made > 0].min() > 1e-6
     assert (made == 0).mean() == pytest.approx(0.5, abs=0.1)
 

@@ -1,4 +1,6 @@
-"""The protection of the table model's private rows: rare values stay at their site, and members stay hidden."""
+"""The protected release of a table: rare values stay at their site, and members stay hidden."""
+
+from functools import partial
 
 import numpy as np
 import pandas as pd
@@ -6,10 +8,11 @@ import pytest
 from sklearn.metrics import roc_auc_score
 
 from nashgossip.agents import Source, TreeModel
-from nashgossip.agents.models.protocol import TooFewRowsError, lift_budget
 from nashgossip.games import Dataset
 
-DERIVED = {"clusters": True, "resample": True}
+from ...single_player import message, stand_ins, trained_player
+
+DERIVED = {"clusters": True, "sender": "pass-on"}
 KINDS = {"remark": "categorical"}
 ROWS = 200
 
@@ -38,16 +41,15 @@ def site(rng):
     return table
 
 
-def fitted(data, rows=slice(None), received=(), seed=0, **options):
-    model = TreeModel(data.batch.space, label=data.label, **options)
-    model.learn([Source(data.batch.select(rows), 1.0, own=True), *received], np.random.default_rng(seed))
-    return model
+def fitted(data, rows=slice(None), received=(), *, clusters=False, **settings):
+    model = partial(TreeModel, data.batch.space, label=data.label, clusters=clusters)
+    return trained_player(model, data.batch.select(rows), received, **settings)
 
 
-def outputs(data, model):
-    """Returns a message and rows of the whole model, as one table."""
-    rng = np.random.default_rng(1)
-    return pd.concat([data.table(model._generate_message(4000, rng)), data.table(model.generate(4000, rng))])
+def outputs(data, player):
+    """Returns a message and rows of the generator, as one table."""
+    generated = player.model.generate(4000, np.random.default_rng(2))
+    return pd.concat([data.table(message(player, 4000)), data.table(generated)])
 
 
 def rare_values(real, generated):
@@ -69,14 +71,10 @@ def test_rare_values_are_not_generated_but_common_ones_and_all_classes_are(optio
     assert (rows.amount == 0).mean() == pytest.approx((real.amount == 0).mean(), abs=3 * np.sqrt(0.25 / ROWS))
 
 
-def test_a_faithful_model_and_one_that_sends_nothing_keep_rare_values():
+def test_a_public_release_keeps_rare_values():
     real = site(np.random.default_rng(0))
     data = Dataset.of(real, "ill", model_gaps=True, kinds=KINDS)
-    faithful, lifted = fitted(data, faithful=True), TreeModel(data.batch.space, label="ill")
-    assert {"amount", "town", "remark"} <= rare_values(real, outputs(data, faithful))
-    lift_budget(lifted)
-    lifted.learn([Source(data.batch, 1.0, own=True)], np.random.default_rng(0))
-    assert outputs(data, lifted).equals(outputs(data, faithful))
+    assert {"amount", "town", "remark"} <= rare_values(real, outputs(data, fitted(data, release="public")))
 
 
 def test_a_declared_category_of_one_row_is_generated():
@@ -101,21 +99,22 @@ def test_a_column_without_any_common_category_stays_empty():
 
 def test_fewer_than_five_private_rows_are_not_used():
     data = Dataset.of({"x": np.r_[np.full(4, 50.5), np.random.default_rng(0).normal(size=100)]}, model_gaps=True)
-    with pytest.raises(TooFewRowsError, match="at least 5 private rows"):
-        fitted(data, slice(4))
-    assert outputs(data, fitted(data, slice(4), [Source(data.batch.select(slice(4, None)), 1.0)])).x.max() < 5
+    alone = fitted(data, slice(4))
+    assert not stand_ins(alone)
+    assert not alone.ready
+    assert outputs(data, fitted(data, slice(4), [Source(data.batch.select(slice(4, None)), 0.5)])).x.max() < 5
 
 
 def test_later_moves_and_other_seeds_send_the_same_stand_ins_and_other_rows_do_not():
     data = Dataset.of(site(np.random.default_rng(0)), "ill", model_gaps=True, kinds=KINDS)
 
-    def sent(model):
-        return set(model._generate_message(20_000, np.random.default_rng(0))["x"])
+    def sent(player):
+        return set(message(player, 20_000)["x"])
 
-    model = fitted(data, **DERIVED)
-    first = sent(model)
-    model.learn([Source(data.batch, 0.3, own=True)], np.random.default_rng(5))
-    assert first == sent(model) == sent(fitted(data, seed=1, **DERIVED))
+    player = fitted(data, **DERIVED)
+    first = sent(player)
+    player.move()
+    assert first == sent(player) == sent(fitted(data, seed=1, **DERIVED))
     assert len(first & sent(fitted(data, slice(1, None), **DERIVED))) < 0.01 * len(first)
 
 
@@ -133,14 +132,13 @@ def second_moments(candidates, sent):
 
 
 @pytest.mark.parametrize(("columns", "decimals", "attack"), [(20, 6, second_moments), (20, 1, exact_values)])
-def test_an_attack_finds_the_members_of_the_faithful_model_only(columns, decimals, attack):
+def test_an_attack_finds_the_members_only_without_protection(columns, decimals, attack):
     x = np.random.default_rng(0).normal(size=(2 * ROWS, columns)).round(decimals)
     data = Dataset.of(pd.DataFrame(x).add_prefix("x"), model_gaps=True)
     aucs = []
-    for faithful in (False, True):
-        model = fitted(data, slice(ROWS), faithful=faithful, **DERIVED)
-        message = model._generate_message(2000, np.random.default_rng(0))
-        scores = attack(x, data.table(message).to_numpy(float).round(decimals))
+    for release in ("protected", "public"):
+        sent = message(fitted(data, slice(ROWS), release=release, **DERIVED), 2000)
+        scores = attack(x, data.table(sent).to_numpy(float).round(decimals))
         aucs.append(roc_auc_score(np.arange(len(x)) < ROWS, scores))
     error = np.sqrt(1 / (6 * ROWS))
     assert aucs[0] < min(0.7, aucs[1] - 2 * error)
@@ -151,8 +149,7 @@ def test_a_class_of_one_row_is_generated_without_the_values_of_that_row():
     table = pd.DataFrame(rng.normal(size=(400, 8))).add_prefix("lab").assign(y=np.resize(["flu", "cold"], 400))
     table.loc[:29, "y"] = [f"rare {k:02d}" for k in range(30)]
     data = Dataset.of(table, label="y", model_gaps=True)
-    model = TreeModel(data.batch.space, label="y", clusters=True)
-    model.learn([Source(data.batch, 1.0, own=True)], rng)
+    model = fitted(data, clusters=True).model
     means = data.table(model.generate(20_000, rng)).groupby("y", observed=True).mean().loc[table["y"][:30]]
     correlation = np.corrcoef(means.to_numpy().ravel(), table.iloc[:30, :8].to_numpy().ravel())[0, 1]
     assert abs(correlation) < 3 / np.sqrt(30 * 8)
@@ -162,6 +159,6 @@ def test_a_narrow_table_keeps_its_spread_and_its_share_of_empty_cells():
     rng = np.random.default_rng(0)
     real = pd.DataFrame({"x": np.where(rng.random(2000) < 0.4, np.nan, rng.normal(size=2000)), "y": ["a", "b"] * 1000})
     data = Dataset.of(real, "y", model_gaps=True)
-    x = data.table(fitted(data, **DERIVED)._generate_message(20_000, rng))["x"].astype(float)
+    x = data.table(message(fitted(data, **DERIVED), 20_000))["x"].astype(float)
     assert x.isna().mean() == pytest.approx(real.x.isna().mean(), abs=4 * np.sqrt(0.24 / 4000))
     assert x.var() == pytest.approx(real.x.var(), rel=0.1)

@@ -1,13 +1,13 @@
-"""The privacy of the mixture's release: the composition of its queries, and the empirical ε."""
+"""The privacy of the release of arrays: the composition of its queries, and the empirical ε."""
 
 import numpy as np
 import pytest
 
-from nashgossip.agents import LowRankMixtureModel, Source
-from nashgossip.agents.models.accounting import PrivacyPlan
 from nashgossip.agents.releases.arrays.budget.clusters import SHARES
 from nashgossip.agents.releases.arrays.budget.domain import Domain
+from nashgossip.agents.releases.arrays.budget.mechanism import NoisyMoments
 from nashgossip.agents.releases.arrays.budget.release import adaptive_mixture, released_mixture
+from nashgossip.agents.releases.task import Task
 from nashgossip.games import Privacy, Space, Variable
 from nashgossip.games.releases.queries import Queries
 
@@ -84,17 +84,16 @@ def test_shares_of_the_queries_that_read_a_row_sum_to_the_budget():
 
 
 def empirical_epsilon(seeds):
-    """A lower bound on ε at 95 % confidence, from messages with and without one white image among dark ones."""
+    """A lower bound on ε at 95 % confidence, from stand-ins with and without one white image among dark ones."""
     space = Space((LABEL, Variable("x", "real", (2, 2), low=0.0, high=1.0)))
     x = np.r_[np.random.default_rng(0).uniform(0, 0.2, (199, 2, 2)), np.ones((1, 2, 2))]
     rows, pilots = space.batch({"c": np.zeros(200, int), "x": x}), seeds // 10
 
     def observe(batch, seed):
-        model = LowRankMixtureModel(space, privacy=Privacy(1.0, seed=seed), plan=PrivacyPlan(200, ((1.0, 1),)))
+        mechanism = NoisyMoments(Task(space, "c", None, rows=200, samples=200), Privacy(1.0, seed=seed), {})
         rng = np.random.default_rng(0)  # The attacker knows all randomness but the noise.
-        model.learn([Source(batch, 1.0, own=True)], rng)
-        message = model.generate(200, rng)["x"]
-        return message.mean(), message.std()
+        drawn = np.concatenate([source.batch["x"] for source in mechanism.stand_ins(mechanism.measure([batch]), rng)])
+        return drawn.mean(), drawn.std()
 
     runs = [np.array([observe(b, seed) for seed in range(pilots + seeds)]) for b in (rows, rows.select(slice(199)))]
     thresholds = np.mean([np.median(one[:pilots], axis=0) for one in runs], axis=0)

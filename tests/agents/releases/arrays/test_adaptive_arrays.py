@@ -1,17 +1,20 @@
-"""The mixture with an adaptive budget: what its release keeps of the rows, and how it passes releases on."""
+"""The release of arrays under an adaptive budget: what it keeps of the rows, and how a player passes it on."""
+
+from functools import partial
 
 import numpy as np
 import pytest
 
-from nashgossip.agents import LowRankMixtureModel, Source, check_model
+from nashgossip.agents import LowRankMixtureModel, Source
 from nashgossip.agents.releases.arrays.budget.coordinates import Coordinates
 from nashgossip.agents.releases.arrays.budget.domain import Domain
 from nashgossip.agents.releases.arrays.budget.release import rows_for_clusters
-from nashgossip.games import Privacy, Space, Variable
+from nashgossip.games import Gossip, Privacy, Space, Variable
 from nashgossip.games.privacy import PrivacyError, PrivacyWarning, noise_multiplier
 from nashgossip.games.releases.queries import Queries, gaussian_mechanism
 
 from ....stored_states import through_store
+from ...single_player import listen, message, new_player, respond, trained_player
 
 pytestmark = pytest.mark.filterwarnings("ignore::nashgossip.games.privacy.PrivacyWarning")
 
@@ -29,19 +32,13 @@ def gaussians(n, classes=(0, 1), seed=0):
     return batch_of(np.random.default_rng(seed).normal(c[:, None], size=(n, 4)), c)
 
 
-def fitted(own, *received, budget=BUDGET, **options):
-    model = LowRankMixtureModel(own.space, privacy=budget, **options)
-    sources = [Source(own, 0.5 if received else 1.0, own=True), *(Source(one, 0.5 / len(received)) for one in received)]
-    model.learn(sources, np.random.default_rng(0))
-    return model
+def fitted(own, *received, budget=BUDGET, **settings):
+    sources = [Source(one, 0.5 / len(received)) for one in received]
+    return trained_player(partial(LowRankMixtureModel, own.space), own, sources, privacy=budget, **settings)
 
 
-def generated(model, n=4000):
-    return model.generate(n, np.random.default_rng(1))
-
-
-def message(model, n=600):
-    return model._generate_message(n, np.random.default_rng(1))
+def generated(player, n=4000):
+    return player.model.generate(n, np.random.default_rng(1))
 
 
 def class_mean(batch, c):
@@ -118,12 +115,12 @@ def test_bounds_by_value_are_kept(rows, adaptive):
     x = np.random.default_rng(0).uniform(low, high, (rows, 3))
     x[0] = 1e9
     with pytest.warns(PrivacyWarning, match="bounds"):
-        model = fitted(
+        player = fitted(
             batch_of(x, np.zeros(rows, int)),
             budget=Privacy(4.0, adaptive=adaptive, seed=0),
             bounds={"x": np.c_[low, high].tolist()},
         )
-    shares = (generated(model)["x"] - low) / (high - low)
+    shares = (generated(player)["x"] - low) / (high - low)
     assert -1e-4 < shares.min() < shares.max() < 1 + 1e-4
     assert shares.mean(axis=0) == pytest.approx(0.5, abs=4 * np.sqrt(1 / 12 / 300))
 
@@ -136,51 +133,51 @@ def test_bounds_for_another_number_of_values_are_refused():
 def test_class_means_survive_several_hops():
     sent = first = gaussians(600, classes=[2], seed=9)
     for hop in range(4):
-        sent = message(fitted(gaussians(400, seed=hop), sent, resample=True), 4000)
+        sent = message(fitted(gaussians(400, seed=hop), sent, sender="pass-on"), 4000)
         assert np.mean(sent["c"] == 2) == pytest.approx(0.5 ** (hop + 1), abs=1e-3)
     # Only drawing the messages from the pools adds an error, which the smallest messages dominate.
     error = np.sqrt(sum(2 ** (hop + 1) / 4000 for hop in range(4)))
     assert class_mean(sent, 2) == pytest.approx(class_mean(first, 2), abs=4 * error)
 
 
-def test_whole_pool_has_the_weighted_mean_of_the_received_rows():
+def test_message_has_the_weighted_mean_of_the_received_rows():
     first, second = gaussians(900, classes=[2], seed=1), gaussians(300, classes=[2], seed=2)
-    pool = fitted(gaussians(400), first, second, resample=True).state()["pool"]["rows"]
+    sent = message(fitted(gaussians(400), first, second, sender="pass-on"), 1332)
     # Shifted values are clipped to the range of the rows, which changes a few of the 666.
-    assert class_mean(pool, 2) == pytest.approx((class_mean(first, 2) + class_mean(second, 2)) / 2, abs=1e-3)
+    assert class_mean(sent, 2) == pytest.approx((class_mean(first, 2) + class_mean(second, 2)) / 2, abs=1e-3)
 
 
-def test_message_has_the_wanted_classes_and_no_private_row():
+def test_balanced_message_has_equally_many_rows_of_each_class_and_no_private_row():
     own = gaussians(400)
-    wanted = Space((LABEL,)).batch({"c": [2, 0, 1] * 100})
-    model = fitted(own, gaussians(300, classes=[2], seed=1), resample=True)
-    sent = model._complete_message(wanted, np.random.default_rng(1))
-    np.testing.assert_array_equal(sent["c"], wanted["c"])
+    player = fitted(
+        own, gaussians(300, classes=[2], seed=1), sender="pass-on", gossip=Gossip(balanced=True), samples=300
+    )
+    player.connect(1.0, {}, {"listener": own.space})
+    sent = player.answer("listener").content
+    assert np.bincount(sent["c"]).tolist() == [100, 100, 100]
     assert not np.isin(sent["x"], own["x"]).any()
 
 
 def test_rows_that_lack_a_variable_are_not_passed_on():
     unlabelled = gaussians(300, seed=1).restrict(Space((Variable("x", "real", (4,)),)))
-    model = fitted(gaussians(400), unlabelled, resample=True)
-    assert "pool" not in model.state()
-    assert not np.isin(message(model)["x"], unlabelled["x"]).any()
+    player = fitted(gaussians(400), unlabelled, sender="pass-on")
+    assert "passed_on" not in player.mailbox.counts
+    assert not np.isin(message(player, 600)["x"], unlabelled["x"]).any()
 
 
 @pytest.mark.parametrize("has_received", [True, False])
 def test_checkpoint_restores_messages_predictions_and_the_release(tmp_path, has_received):
-    own, other = gaussians(400), gaussians(300, classes=[1, 2], seed=1)
-    model = fitted(own, *[other] * has_received, resample=True, covariance="shared")
-    restored = LowRankMixtureModel(own.space, privacy=BUDGET, resample=True, covariance="shared")
-    restored.load(through_store(model.state(), tmp_path))
-    np.testing.assert_array_equal(restored.class_probabilities(other), model.class_probabilities(other))
-    assert message(restored) == message(model)
-    assert generated(restored, 50) == generated(model, 50)
-    for one, private in ((model, own), (restored, gaussians(400, seed=5))):  # The private rows are not read again.
-        one.learn([Source(private, 0.3, own=True), Source(other, 0.7)], np.random.default_rng(2))
-    assert message(restored) == message(model)
-
-
-@pytest.mark.slow
-def test_model_with_resample_keeps_the_protocol():
-    space = gaussians(1).space
-    assert check_model(lambda: LowRankMixtureModel(space, privacy=BUDGET, resample=True, covariance="shared"))
+    other = gaussians(300, classes=[1, 2], seed=1)
+    received = [Source(other, 0.5)] * has_received
+    model = partial(LowRankMixtureModel, other.space, covariance="shared")
+    player = trained_player(model, gaussians(400), received, privacy=BUDGET, sender="pass-on")
+    # The private rows are not read again.
+    restored = new_player(model, gaussians(400, seed=5), privacy=BUDGET, sender="pass-on")
+    listen(restored, received)
+    restored.load(through_store(player.state(), tmp_path))
+    np.testing.assert_array_equal(restored.model.class_probabilities(other), player.model.class_probabilities(other))
+    assert message(restored, 600) == message(player, 600)
+    assert generated(restored, 50) == generated(player, 50)
+    for one in (player, restored):
+        respond(one, [Source(other, 0.7)])
+    assert message(restored, 600) == message(player, 600)

@@ -77,7 +77,8 @@ class PassingOn:
         self._own_share = own_share
         self._mend = mend
         self._keeps_means = keeps_means
-        self._label = class_variable_of(model) if spec.balanced else None
+        self._label = class_variable_of(model)
+        self._is_balanced = spec.balanced
         self.postpones = tags_of(type(model)).anew
         self._untrained = model.state() if self.postpones else {}
         self._mixture: Mixture | None = None
@@ -97,7 +98,7 @@ class PassingOn:
     def draw(self, n: int, rng: np.random.Generator, *, balanced: bool) -> Generated:
         """Draws rows from the pool. They are `balanced` over the classes only if the player's messages are."""
         assert self.pool is not None
-        rows, weights = (self.pool if balanced else replace(self.pool, label=None)).draw(n, rng)
+        rows, weights = (self.pool if balanced else replace(self.pool, is_balanced=False)).draw(n, rng)
         if self._mend is None:
             return rows, weights
         mended = self._mend(rows, rng)
@@ -162,7 +163,7 @@ class PassingOn:
         has_lost_own = contributing(mixture.private) and not any(source.own for source in sources)
         if has_lost_own and not self._release.replaces_rows:  # Only the generator can then give them their weight.
             return None
-        return Pool.of(self.space, sources, self._label, keeps_means=self._keeps_means)
+        return Pool.of(self.space, sources, self._label, is_balanced=self._is_balanced, keeps_means=self._keeps_means)
 
 
 def _thinned(sources: Sequence[Source], space: Space, rng: np.random.Generator) -> list[Source]:

@@ -25,7 +25,8 @@ class Pool:
     Arguments:
         batches: the rows, all over one space.
         weights: the weight of each row, `[n]`. They sum to 1.
-        label: the class variable if messages have equally many rows of each class, and otherwise None.
+        label: the class variable, or None.
+        is_balanced: whether messages have equally many rows of each class. Otherwise they have the classes' shares.
         keeps_means: whether the real values that are drawn of a class are shifted to the mean of that class. This suits
             a tight privacy budget, which leaves little but these means.
 
@@ -39,10 +40,18 @@ class Pool:
     batches: Sequence[Batch]
     weights: Array
     label: str | None
+    is_balanced: bool
     keeps_means: bool
 
     @staticmethod
-    def of(space: Space, sources: Sequence[Source], label: str | None, *, keeps_means: bool = False) -> Pool | None:
+    def of(
+        space: Space,
+        sources: Sequence[Source],
+        label: str | None,
+        *,
+        is_balanced: bool = False,
+        keeps_means: bool = False,
+    ) -> Pool | None:
         """Returns the pool of the sources, or None if they have no rows, or if a row lacks a variable of `space`."""
         sources = contributing(sources)
         batches = []
@@ -53,20 +62,22 @@ class Pool:
         if not batches:
             return None
         weights = row_weights(sources)
-        return Pool(batches, weights / weights.sum(), label, keeps_means)
+        return Pool(batches, weights / weights.sum(), label, is_balanced, keeps_means)
 
     def draw(self, n: int, rng: np.random.Generator) -> tuple[Batch, ClassWeights | None]:
         """Draws a message of n rows. A row is repeated only if its weight exceeds that of one row of the message."""
-        classes, shares, counts = self._strata(n)
+        strata, shares, counts = self._strata(n)
+        classes, _ = self._classes(self.label)
         chosen = []
         for c in np.flatnonzero(counts):
-            order = rng.permutation(np.flatnonzero(classes == c))
+            order = rng.permutation(np.flatnonzero(strata == c))
+            order = order[np.argsort(classes[order], kind="stable")]  # The allocation then keeps the class shares.
             drawn = np.repeat(order, allocate(self.weights[order] / shares[c], counts[c], rng))
             chosen.append(rng.permutation(drawn))
         rows = self._rows(np.concatenate(chosen)) if chosen else self.batches[0].space.empty()
         if self.keeps_means:
-            rows = self._shifted(rows, classes, shares)
-        return rows, None if self.label is None else ClassWeights(self.label, shares)
+            rows = self._shifted(rows)
+        return rows, ClassWeights(self.label, shares) if self.label is not None and self.is_balanced else None
 
     def variance_of_mean(self, n: int) -> float:
         """Returns the variance of a mean over a message of n rows, relative to that over independent rows.
@@ -81,11 +92,15 @@ class Pool:
         return float(np.average(factors, weights=shares[is_drawn] ** 2 / counts[is_drawn]))
 
     def _strata(self, n: int) -> tuple[Indices, Array, Indices]:
-        """Returns the class of each row, and the weight and the rows in a message of each class."""
-        classes = np.concatenate([classes_of(batch, self.label) for batch in self.batches])
-        size = 1 if self.label is None else self.batches[0].space[self.label].categories or 1
-        shares = np.bincount(classes, self.weights, size).astype(np.float64)
-        return classes, shares, balanced_counts(shares, n)
+        """Returns the stratum of each row, and the weight and the rows in a message of each stratum."""
+        strata, shares = self._classes(self.label if self.is_balanced else None)
+        return strata, shares, balanced_counts(shares, n)
+
+    def _classes(self, label: str | None) -> tuple[Indices, Array]:
+        """Returns the class of each row, and the weight of each class."""
+        classes = np.concatenate([classes_of(batch, label) for batch in self.batches])
+        size = 1 if label is None else self.batches[0].space[label].categories or 1
+        return classes, np.bincount(classes, self.weights, size).astype(np.float64)
 
     def _rows(self, chosen: Indices) -> Batch:
         """Returns the rows at these positions of the concatenated batches, which are not copied as a whole."""
@@ -95,8 +110,9 @@ class Pool:
         rows = gathered(self.batches, [part - start for part, start in zip(parts, starts, strict=False)])
         return rows.select(np.argsort(order))
 
-    def _shifted(self, rows: Batch, classes: Indices, shares: Array) -> Batch:
+    def _shifted(self, rows: Batch) -> Batch:
         """Shifts the real values of each class to their mean in the pool, within their range there."""
+        classes, shares = self._classes(self.label)
         drawn_classes = classes_of(rows, self.label)
         of_class = (classes == np.arange(len(shares))[:, None]) * (self.weights / shares[classes])
         by_batch = np.split(of_class, np.cumsum(list(map(len, self.batches)))[:-1], axis=1)

@@ -76,8 +76,8 @@ conditional generation: runners/runs/trained/test_conditions.py::test_rows_have_
 
 # Privacy
 the option --epsilon: runners/cli/test_epsilon.py::test_a_default_private_run_on_arrays_learns_and_does_not_diverge
-private tables: agents/models/trees/test_adaptive_trees.py::test_release_costs_at_most_the_budget_and_depends_only_on_the_noisy_answers
-private arrays: agents/models/mixture/test_mixture_release.py::test_adaptive_release_costs_at_most_the_budget_and_depends_only_on_the_noisy_answers
+private tables: agents/releases/tables/test_adaptive_tables.py::test_release_costs_at_most_the_budget_and_depends_only_on_the_noisy_answers
+private arrays: agents/releases/arrays/test_privacy_cost.py::test_adaptive_release_costs_at_most_the_budget_and_depends_only_on_the_noisy_answers
 private predictors: agents/models/ensemble/test_stacking.py::test_checkpoint_restores_the_predictions
 no unprotected step from file to message: runners/experiments/sections/privacy/fixed_noise/test_without_ranges.py::test_a_replaced_row_changes_no_message_without_declared_bounds
 DP-SGD: runners/experiments/sections/privacy/test_network_privacy.py::test_a_run_spends_its_budget_and_no_more
@@ -85,7 +85,7 @@ secret noise: runners/runs/test_secret_releases.py::test_later_commands_draw_no_
 the leak of a run: runners/audits/test_quick_leak.py::test_run_reports_its_leak_and_can_be_audited
 verdicts on short honest runs: runners/convergence/diagnosis/test_honest_games.py::test_five_moves_of_the_demo_accuse_nobody
 rows to predict: runners/runs/trained/test_new_rows.py::test_a_table_gives_the_same_rows_for_tests_and_predictions[schema-regular]
-dependence in generated tables: agents/models/trees/test_tree_fidelity.py::test_no_pair_of_columns_is_clearly_weaker_than_with_plain_trees[houses]
+dependence in generated tables: agents/releases/tables/test_fidelity.py::test_no_pair_of_columns_is_clearly_weaker_than_with_plain_trees[houses]
 no private row in a run: runners/audits/test_boundary.py::test_no_byte_of_a_run_is_that_of_a_private_row
 
 # Runs and reports

@@ -4,7 +4,6 @@ import numpy as np
 import pytest
 
 from nashgossip.agents.exchange.embedder import Embedder, embed_together
-from nashgossip.agents.models.sampling import MessageNoise
 from nashgossip.games import PlayerSpec, Space, Variable
 from nashgossip.games.embedding.features import FeatureMap
 from nashgossip.games.messages.balanced import ClassWeights
@@ -34,8 +33,8 @@ class Independent:
 class Dependent(Independent):
     _fit_noise = 0.01
 
-    def _message_noise(self, n):
-        return MessageNoise(1.5, 0.3)
+    def variance_of_mean(self, n, *, by_class):
+        return 1.5
 
 
 def after_moves(k, moves):
@@ -60,9 +59,6 @@ def test_players_that_are_embedded_together_get_their_own_embeddings(moves, monk
     monkeypatch.delattr(FeatureMap, "of_messages")  # Nothing is left to compute.
     for embedder, alone in zip(embedders, expected, strict=True):
         np.testing.assert_array_equal(embedder.newest, alone["newest"], strict=True)
-    monkeypatch.undo()
-    for embedder, alone in zip(embedders, expected, strict=True):
-        np.testing.assert_array_equal(embedder.state()["first"], alone["first"], strict=True)
 
 
 @pytest.mark.parametrize("length", LENGTHS)

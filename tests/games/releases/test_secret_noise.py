@@ -12,8 +12,10 @@ from scipy import stats
 
 from nashgossip.agents import TreeModel
 from nashgossip.agents.blueprint import blueprints
-from nashgossip.agents.parts import model_of
+from nashgossip.agents.models.accounting import ReleaseAccountant
+from nashgossip.agents.parts import model_of, release_of
 from nashgossip.games import Game, GameError, Gaussian, PlayerSpec, Privacy
+from nashgossip.games.model_traits import ModelTags
 from nashgossip.games.privacy import PrivacyError, noise_generator, release_noise, released_mean
 from nashgossip.games.releases.secret_noise import SecretGenerator
 from nashgossip.games.specs.lean import without_rows
@@ -24,7 +26,31 @@ from ...trees import frozen
 FAMILY = Gaussian((3,))
 ROWS = FAMILY.space.batch({"x": np.random.default_rng(0).normal(0, 0.1, (50, 3))})
 SECRET = Privacy(1.0, clip=2.0, secret=True)
-TREES = partial(TreeModel, FAMILY.space, privacy=Privacy(1.0, secret=True))
+TREES = partial(TreeModel, FAMILY.space)
+
+
+class OwnRelease:
+    """A user's model that spends its budget itself, on one release of the mean."""
+
+    model_tags = ModelTags(privacy="release")
+    space = FAMILY.space
+
+    def __init__(self, privacy=SECRET):
+        self.accountant = ReleaseAccountant(privacy)
+        self.mean = None
+
+    def learn(self, sources, rng):
+        if self.mean is None:
+            self.mean = released_mean(FAMILY, sources[0].batch, self.accountant.budget)
+
+    def generate(self, n, rng):
+        return FAMILY.sample(self.mean, n, rng)
+
+    def state(self):
+        return {"privacy": {"released": self.mean}}
+
+    def load(self, state):
+        self.mean = state["privacy"]["released"]
 
 
 def alone(spec):
@@ -69,8 +95,8 @@ def test_copies_of_a_player_share_its_release_unless_the_query_changes():
         replace(spec, data=ROWS["x"] + 1),
         replace(spec, privacy=replace(SECRET, epsilon=2.0)),
     ]
-    assert [one.release.value for one in others] == [None] * len(others)
-    assert replace(spec, privacy=None).release is None
+    assert [one.kept_release.value for one in others] == [None] * len(others)
+    assert replace(spec, privacy=None).kept_release is None
 
 
 def test_a_player_without_rows_keeps_its_release_and_no_rows():
@@ -80,10 +106,17 @@ def test_a_player_without_rows_keeps_its_release_and_no_rows():
 
 
 @pytest.mark.parametrize("remote", [False, True])
-@pytest.mark.parametrize("kind", ["family", "trees"])
-def test_every_copy_of_a_blueprint_builds_the_same_player(kind, remote):
-    model = {"family": FAMILY, "privacy": SECRET} if kind == "family" else {"model": TREES, **TREES.keywords}
-    read = partial(PlayerSpec, data=ROWS, **model)
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {"family": FAMILY, "privacy": SECRET},
+        {"model": TREES, "privacy": Privacy(1.0, secret=True)},
+        {"model": OwnRelease, "privacy": SECRET},
+    ],
+    ids=["family", "trees", "own release"],
+)
+def test_every_copy_of_a_blueprint_builds_the_same_player(settings, remote):
+    read = partial(PlayerSpec, data=ROWS, **settings)
 
     def opened(blueprint):
         player = pickle.loads(pickle.dumps(blueprint)).build()
@@ -100,12 +133,12 @@ def test_settings_that_would_draw_twice_or_use_a_seed_are_refused():
         Privacy(1.0, seed=3, secret=True)
     with pytest.raises(PrivacyError, match="has a family and a model, which would each make a release"):
         PlayerSpec(FAMILY, TREES, data=ROWS, privacy=secret)
-    with pytest.raises(PrivacyError, match="secret=True, but its model TreeModel was made with secret=False"):
-        alone(PlayerSpec(model=partial(TREES, privacy=seeded), data=ROWS, privacy=secret))
-    with pytest.raises(PrivacyError, match="TreeModel has a budget with secret noise, but its player does not"):
-        model_of(PlayerSpec(model=TREES, data=ROWS))
+    with pytest.raises(PrivacyError, match="secret=True, but its model OwnRelease was made with secret=False"):
+        alone(PlayerSpec(model=partial(OwnRelease, seeded), data=ROWS, privacy=secret))
+    with pytest.raises(PrivacyError, match="OwnRelease has a budget with secret noise, but its player does not"):
+        model_of(PlayerSpec(model=OwnRelease, data=ROWS))
     with pytest.raises(PrivacyError, match="only their summary is here"):
-        model_of(without_rows(PlayerSpec(model=TREES, data=ROWS, privacy=secret)))
+        release_of(without_rows(PlayerSpec(model=TREES, data=ROWS, privacy=secret)), (0, 0))
     spec = PlayerSpec(FAMILY, data=ROWS, privacy=SECRET)
     source = partial(replace, spec, privacy=Privacy(1.0, clip=2.0, seed=0))
     with pytest.raises(GameError, match=r"the game and the source of player 0 differ in privacy\.secret"):

@@ -81,7 +81,7 @@ def people():
 
 
 def accuracies(frame):
-    """Returns the test accuracy of a model of protected rows, and of one that learns only from the rows of the first."""
+    """Returns the test accuracy of a protected model, and of one that learns only from the rows of the first."""
     rows = Dataset.of(frame, "y", model_gaps=True).batch
     test = rows.select(slice(TRAINING_ROWS, None))
     sender = trained_player(partial(TreeModel, rows.space, label="y"), rows.select(slice(TRAINING_ROWS))).model

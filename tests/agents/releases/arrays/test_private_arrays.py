@@ -79,10 +79,10 @@ def test_images_have_public_levels_and_keep_their_two_modes(shape, kind):
     rng = np.random.default_rng(0)
     x = rng.random((1000, *shape)) < rng.choice([0.1, 0.9], 1000).reshape(-1, *[1] * len(shape))
     space = Space((variable,))
-    made = sample(trained(space.batch({"x": x}), space=space, privacy=Privacy(8.0, seed=0), bounds={}), 400)["x"]
+    made = sample(trained(space.batch({"x": x}), space=space, privacy=Privacy(8.0, seed=0), bounds={}), 4000)["x"]
     assert np.isin(made, np.arange(256) / 255).all()
-    brightness = made.reshape(400, -1).mean(axis=1)
-    assert min((brightness < 0.3).mean(), (brightness > 0.7).mean()) > 0.5 - 4 * 0.5 / np.sqrt(400)
+    brightness = made.reshape(4000, -1).mean(axis=1)
+    assert min((brightness < 0.3).mean(), (brightness > 0.7).mean()) > 0.4
 
 
 @pytest.mark.parametrize("make", MODELS)

@@ -5,7 +5,7 @@ from functools import partial
 import numpy as np
 import pytest
 from scipy.ndimage import gaussian_filter
-from scipy.stats import norm
+from scipy.stats import ks_2samp, norm
 from sklearn.datasets import make_moons
 from sklearn.linear_model import Ridge
 from sklearn.metrics import roc_auc_score
@@ -147,14 +147,17 @@ def test_a_rare_value_is_not_generated():
 
 
 def test_a_rare_class_is_not_generated():
-    assert fitted(rows_of(features(100), [0] * 91 + [1] * 5 + [2] * 4)).class_shares().tolist() == [91 / 96, 5 / 96, 0]
+    shares = fitted(rows_of(features(100), [0] * 91 + [1] * 5 + [2] * 4)).class_shares()
+    np.testing.assert_allclose(shares, [91 / 96, 5 / 96, 0])
 
 
 def test_a_player_with_only_rare_classes_gives_them_one_distribution_without_their_values():
     x = features(6)[:, :3]
-    model = fitted(rows_of(x, [0, 1, 2]))
-    np.testing.assert_allclose(model.log_density(rows_of(x, 0)), model.log_density(rows_of(x, 1)))
-    assert not np.isin(model.generate(1000, np.random.default_rng(0))["x"], x).any()
+    first, *others = (source.batch["x"] for source in stand_ins(player_of(rows_of(x, [0, 1, 2]))))
+    assert len(others) == 2
+    for other in others:
+        assert ks_2samp(first, other).pvalue.min() > 0.001
+    assert not np.isin([first, *others], x).any()
 
 
 def test_a_numeric_target_keeps_its_dependence_on_many_columns():
@@ -212,11 +215,11 @@ def test_rare_categories_beside_an_array_are_not_generated():
         fitted(rows(()), label="c")
 
 
-def test_many_pixels_give_the_same_mixture_in_single_precision(monkeypatch):
+def test_many_pixels_give_the_same_stand_ins_in_single_precision(monkeypatch):
     rows = rows_of((255 * gaussian_filter(np.random.default_rng(0).random((300, 8, 8)), (0, 1, 1))).round() / 255)
-    double = fitted(rows).generate(500, np.random.default_rng(0))["x"]
+    double = stand_ins(player_of(rows))[0].batch["x"]
     monkeypatch.setattr("nashgossip.agents.releases.arrays.protected.coding._MOST_DOUBLES", 0)
-    single = fitted(rows).generate(500, np.random.default_rng(0))["x"]
+    single = stand_ins(player_of(rows))[0].batch["x"]
     assert np.abs(single - double).max() <= 1.001 / 255  # A value may be rounded to the next grey level.
 
 

@@ -67,9 +67,7 @@ def test_no_pair_of_columns_is_clearly_weaker_than_with_plain_trees(name):
     classes = name not in pairs.NUMERIC_TARGETS
     rows = 500
     # Protection shrinks the covariances of a wide table.
-    real, default = pairs.mean_strengths(
-        table, rows, classes=classes, model="faithful" if name == "spam" else "default"
-    )
+    real, default = pairs.mean_strengths(table, rows, classes=classes, model="public" if name == "spam" else "default")
     _, plain = pairs.mean_strengths(table, rows, classes=classes, model="trees")
     assert (np.minimum(real, plain) - default).max() < 4 / np.sqrt(rows)
 

@@ -153,7 +153,10 @@ class BestResponse(Exchanger):
             rows, weights = message_rows(player, rng, rounding, n)
         else:
             generate = partial(message_rows, player, rng, None)
-            rows, weights = self._send.sent(player, generate(n), generate, number=self.speaker.sequence, commit=True)
+            rows, weights = generate(n)
+            if rows:  # All of them may have been withheld.
+                sequence = self.speaker.sequence
+                rows, weights = self._send.sent(player, (rows, weights), generate, number=sequence, commit=True)
             if rows and rounding is not None:
                 rows = rounding(rows)
         if sent is not None and rows:

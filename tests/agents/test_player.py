@@ -270,16 +270,19 @@ def leaks(messages: list[np.ndarray], private: np.ndarray) -> int:
     return sum(bool((private == row).all(axis=1).any()) for rows in messages for row in rows)
 
 
-@pytest.mark.parametrize(("make", "leaking"), [(lambda: None, False), (lambda: Parrot(), True)])
-def test_private_rows_never_occur_in_messages(make: Any, leaking: bool) -> None:
+@pytest.mark.parametrize(
+    ("make", "release", "leaking"),
+    [(lambda: None, "real", False), (lambda: Parrot(), "real", False), (lambda: Parrot(), "public", True)],
+)
+def test_private_rows_occur_in_messages_only_if_they_are_public(make: Any, release: str, leaking: bool) -> None:
     rng = np.random.default_rng(17)
     own = SPACE.batch({"x": rng.normal(size=(500, 2))})
-    p = player(make(), data=own, samples=200)
+    p = player(make(), data=own, samples=200, release=release)
     made = [p.open()]
     for t in range(20):
         hear(p, dict.fromkeys(ALPHA, 0.0), sequence=t)
         made.append(p.move())
-    found = leaks([rows_of(m) for m in made], own["x"])
+    found = leaks([rows_of(m) for m in made if m.messages], own["x"])
     assert (found > 0) == leaking
 
 

@@ -11,6 +11,7 @@ import pytest
 from nashgossip.games import Bernoulli, BoundaryError, Defence, FleetGame, Game, Gaussian, PlayerSpec, Privacy
 from nashgossip.games.adversaries import Screen, Trust
 from nashgossip.games.fleet import NoShortcutError
+from nashgossip.games.model_traits import ModelTags
 from nashgossip.games.privacy import PrivacyError
 from nashgossip.topology import attach_alpha, generate_graph
 
@@ -27,8 +28,9 @@ class Accounting:
 
 
 class Unbounded(Accounting):
-    """One that was made without a budget."""
+    """One that spends a budget itself, but was made without one."""
 
+    model_tags = ModelTags(privacy="release")
     accountant = None
 
 
@@ -61,10 +63,6 @@ def spec(**changes: Any) -> PlayerSpec:
         ({"privacy": replace(BUDGET, delta=0.04)}, "player 0 has 30 rows and delta 0.04, expected below 1/30"),
         ({"defence": Defence(screen=Screen())}, "player 0 has privacy, but compares received rows with its private"),
         ({"defence": Defence(trust=Trust())}, "player 0 has privacy, but compares received rows with its private"),
-        (
-            {"family": None, "model": Silent},
-            "player 0 has a privacy budget, but its model Silent learns",
-        ),
         ({"family": None, "model": Unbounded}, "its model Unbounded learns without one; make it with the budget"),
         (
             {"family": None, "model": Generous},
@@ -78,6 +76,11 @@ def test_a_player_who_cannot_keep_its_budget_is_refused(changes: dict[str, Any],
         pair(spec(**changes))
     free = changes.get("privacy", BUDGET)
     pair(spec(**{**changes, "privacy": replace(free, epsilon=float("inf"))}))  # no privacy, no promise to break
+
+
+def test_a_release_spends_the_budget_of_a_model_that_does_not_account() -> None:
+    assert pair(spec(family=None, model=Silent)).specs[0].is_measured
+    assert not pair(spec(family=None, model=Accounting)).specs[0].is_measured
 
 
 def test_two_players_never_share_their_noise() -> None:

@@ -1,6 +1,7 @@
 """`PPCAModel` against scikit-learn's PCA, and against the moments of its training rows."""
 
 from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
 import numpy as np
@@ -8,9 +9,9 @@ import pytest
 from sklearn.decomposition import PCA
 
 from nashgossip.agents import PPCAModel, Source, check_model
-from nashgossip.games import Privacy, Space, SpaceError, Variable, load_dataset
-from nashgossip.games.privacy import PrivacyError
-from nashgossip.runners.experiments.sections.model.black_boxes import black_box
+from nashgossip.games import Privacy, Space, SpaceError, Variable
+
+from ..single_player import message, trained_player
 
 LABEL, REAL, BITS = (
     Variable("c", "categorical", categories=4),
@@ -88,6 +89,9 @@ def test_bad_input_is_refused() -> None:
         PPCAModel(space).generate(1, rng)
 
 
-def test_an_experiment_with_a_privacy_budget_refuses_it() -> None:
-    with pytest.raises(PrivacyError, match="model kind 'ppca' cannot learn with a privacy budget"):
-        black_box("ppca", {}, load_dataset("digits"), 0, private={"privacy": Privacy(1.0, seed=0)})
+def test_under_a_privacy_budget_it_learns_from_a_release() -> None:
+    rows = Space((Variable("x", "binary", (16,)),)).batch({"x": np.random.default_rng(0).random((2000, 16)) < 0.3})
+    player = trained_player(partial(PPCAModel, rows.space), rows, privacy=Privacy(8.0, seed=0))
+    assert player.accountant is not None
+    assert player.accountant.spent().epsilon == 8.0
+    assert message(player, 2000)["x"].mean() == pytest.approx(0.3, abs=4 * np.sqrt(0.21 / len(rows)))

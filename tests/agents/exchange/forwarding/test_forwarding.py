@@ -47,7 +47,8 @@ def mixtures(exchange, graph=None):
     graph = attach_alpha(graph or nx.cycle_graph(4), 0.25)
     model = partial(LowRankMixtureModel, SPACE, rank=2, covariance="separate")
     common = {"samples": SAMPLES, "gossip": Gossip(encoding="compact-8"), "personal": SAME, "exchange": exchange}
-    return Game(graph, {i: PlayerSpec(model=model, data=rows_of([i] * (20 + 10 * i), i), **common) for i in graph})
+    spec = partial(PlayerSpec, model=model, release="public", **common)
+    return Game(graph, {i: spec(data=rows_of([i] * (20 + 10 * i), i)) for i in graph})
 
 
 def changed(game, player, **settings):

@@ -11,7 +11,7 @@ import pytest
 from scipy.stats import norm
 
 from nashgossip import generate, run_data, study
-from nashgossip.agents import blueprints
+from nashgossip.agents import Player, blueprints
 from nashgossip.agents.plugins import PluginError
 from nashgossip.games import Batch, Game, Gaussian, Gossip, Memory, PlayerSpec, Rows, Space, Variable, Verifier
 from nashgossip.games.messages.balanced import ClassWeights
@@ -20,7 +20,7 @@ from nashgossip.runners import Cluster, Virtual, play
 from nashgossip.runners.runs.leaks import caveats_on_rows
 from nashgossip.topology import attach_alpha, influence, listening_matrix
 
-from ....runners.convergence.mmd.test_distance import game_of
+from ....runners.convergence.mmd.test_distance import Mixer, game_of
 
 FAMILY = Gaussian((1,))
 ROWS = 4000
@@ -180,6 +180,14 @@ def test_all_engines_give_equal_results():
     game = game_of(gossip=Gossip(send=Resampling(), receive=Resampling()))
     assert curve(play(game, "rounds", moves=4)) == curve(play(game, Cluster(mode="synchronous"), moves=4))
     assert curve(play(game, Virtual(), moves=4)) == curve(play(game, Cluster(clock="simulated"), moves=4))
+
+
+def test_a_function_is_not_called_for_a_message_whose_rows_were_all_withheld():
+    game = game_of(gossip=Gossip(send=Resampling()))
+    player = Player(0, Mixer(), replace(game.specs[0], release="real"), seed=0, index=0)
+    player.connect(1.0, {}, {1: game.specs[0].variables})
+    assert not player.open().messages
+    assert player.state()["send"] == {"calls": 0}
 
 
 @pytest.mark.parametrize("key", ["send", "receive"])

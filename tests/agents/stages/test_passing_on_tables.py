@@ -50,11 +50,6 @@ def test_a_row_that_arrives_along_several_paths_is_not_learned_by_heart():
     assert shared(model.generate(500, np.random.default_rng(1)), FIRST) == 0
 
 
-def test_rows_that_lack_a_variable_are_not_passed_on():
-    unlabelled = Source(FIRST.restrict(Space((SPACE["x"],))), 0.8)
-    assert shared(message(fitted([unlabelled]), 200), FIRST) == 0
-
-
 @pytest.mark.parametrize("release", ["protected", "public"])
 @pytest.mark.parametrize("is_measured", [False, True])
 def test_neither_a_checkpoint_nor_a_measurement_changes_later_rows(release, is_measured):

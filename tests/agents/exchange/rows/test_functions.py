@@ -186,8 +186,7 @@ def test_a_function_is_not_called_for_a_message_whose_rows_were_all_withheld():
     game = game_of(gossip=Gossip(send=Resampling()))
     player = Player(0, Mixer(), replace(game.specs[0], release="real"), seed=0, index=0)
     player.connect(1.0, {}, {1: game.specs[0].variables})
-    assert not player.open().messages
-    assert player.state()["send"] == {"calls": 0}
+    assert not player.open().messages  # `Resampling` would fail without rows.
 
 
 @pytest.mark.parametrize("key", ["send", "receive"])

@@ -10,7 +10,7 @@ from sklearn.datasets import load_digits
 
 from nashgossip import Game, PlayerSpec, attach_alpha, generate_graph, play
 from nashgossip.agents import LowRankMixtureModel
-from nashgossip.games import Personal, Space, Variable
+from nashgossip.games import ModelTags, Personal, Space, Variable
 from nashgossip.runners import Measurements
 
 SPACE = Space((Variable("c", "categorical", categories=10), Variable("x", "real", (8, 8))))
@@ -29,8 +29,9 @@ CONTINUAL = Personal("mlp", {"steps": 150, "rate": 0.03}, training="continual")
 
 
 class Faulty:
-    """Resamples its private rows, and spoils their images."""
+    """Resamples its private rows, and spoils their images. They count as public, so that no copy is withheld."""
 
+    model_tags = ModelTags(release="public")
     space = SPACE
 
     def __init__(self, fault):

@@ -161,7 +161,7 @@ def test_generate_uses_the_protected_generator_unless_asked(model, tmp_path):
     assert "personal models, which no privacy budget covers" in " ".join(personal.notes)
     assert (len(protected.batches), list(personal.batches)) == (3, list(map(str, owners)))
     assert all(rows.digest() != protected.batches[name].digest() for name, rows in personal.batches.items())
-    assert load_personal(tmp_path / "run", owners[0]).accountant is None
+    assert getattr(load_personal(tmp_path / "run", owners[0]), "accountant", None) is None
     assert run.summary["gain"]["players"] == 2
 
     other = next(one["player"] for one in run.players if not one["personal_model"])

@@ -4,7 +4,6 @@ import numpy as np
 import pandas as pd
 import torch
 
-
 RECEIVED = []
 """The sender, the receiver, the move and the rows of each message that `keep` has seen in this process."""
 

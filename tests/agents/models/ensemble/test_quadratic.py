@@ -5,10 +5,10 @@ import pytest
 from scipy.stats import multivariate_normal
 
 from nashgossip.agents import Source
+from nashgossip.agents.models.cosines import Cosines
 from nashgossip.agents.models.ensemble.discriminant import Received, Rows
 from nashgossip.agents.models.ensemble.model import EnsembleClassifier
 from nashgossip.agents.models.ensemble.quadratic import Quadratic, Shapes
-from nashgossip.agents.models.cosines import Cosines
 from nashgossip.games import Space, Variable
 
 from ....stored_states import through_store

@@ -7,8 +7,8 @@ import pytest
 
 from nashgossip.agents import Source
 from nashgossip.agents.models.protocol import TooFewRowsError
-from nashgossip.agents.releases.texts.substitutes import substitutes
 from nashgossip.agents.models.texts.text_model import TextNgramModel
+from nashgossip.agents.releases.texts.substitutes import substitutes
 from nashgossip.games import Space, Variable
 from nashgossip.games.metadata.texts import text_variable
 from nashgossip.games.space import with_groups

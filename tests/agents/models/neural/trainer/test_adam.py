@@ -1,5 +1,6 @@
 """The optimiser of plain modules takes the steps of torch's Adam."""
 
+import numpy as np
 import pytest
 import torch
 from torch import nn

@@ -9,7 +9,6 @@ from ...games import Game, PlayerSpec
 from ...games.model_traits import ModelTraits, building_on_cpu
 from ...games.privacy import PrivacyError
 from ..models.protocol import GenerativeModel, accountant_of, own_sources
-from .choice import mechanism_of
 
 
 def releases_of(game: Game) -> dict[Hashable, Any]:
@@ -50,6 +49,8 @@ def kept_release(spec: PlayerSpec) -> Any:
         spec.mean_statistics()
         return spec.kept_release.value
     if spec.is_measured:
+        from .choice import mechanism_of
+
         spec.kept_release.value = mechanism_of(spec).measure(spec.parts)
         return spec.kept_release.value
     with building_on_cpu():

@@ -15,15 +15,19 @@ from ..models.protocol import GenerativeModel, Request, Source, State, contribut
 from ..releases.stage import Release
 from ..sender import Generated
 from .pool import Pool
+from .withholding import Withholding
 
 PASSED_ON = "passed_on"
 """The count of a player's moves whose mixture could be passed on. Like all counts, it reaches the driver."""
 
+NOT_PASSED_ON = "not_passed_on"
+"""The count of its moves whose mixture could not be passed on, so that their messages were generated."""
+
 _FITTED_ROWS, _FITTED_PER_OWN = 4000, 8
 """A postponed fit takes this many received rows, or this many for each own row if that is more."""
 
-_FITTED_VALUES, _FEWEST_FITTED = 1_500_000, 2000
-"""Of long rows, it takes only this many values, but at least this many rows."""
+_FITTED_VALUES, _FEWEST_FITTED = 1_500_000, 2500
+"""Of long synthetic rows, it takes only this many values, but at least this many rows."""
 
 _FEWEST_OF_SOURCE = 20
 
@@ -95,11 +99,19 @@ class PassingOn:
         self.is_pending = pool is not None and self.postpones
         return pool is not None
 
-    def draw(self, n: int, rng: np.random.Generator, *, balanced: bool) -> Generated:
-        """Draws rows from the pool. They are `balanced` over the classes only if the player's messages are."""
+    def draw(
+        self, n: int, rng: np.random.Generator, *, balanced: bool, withholding: Withholding | None = None
+    ) -> Generated:
+        """Draws rows from the pool. They are `balanced` over the classes only if the player's messages are.
+
+        Received rows are never withheld. Their sender could tell from their absence that they equal private ones.
+        """
         assert self.pool is not None
-        rows, weights = (self.pool if balanced else replace(self.pool, is_balanced=False)).draw(n, rng)
-        if self._mend is None:
+        pool = self.pool if balanced else replace(self.pool, is_balanced=False)
+        rows, weights, is_own = pool.draw(n, rng)
+        if withholding is not None:
+            rows, weights = withholding.applied(rows, weights, among=is_own)
+        if self._mend is None or not rows:
             return rows, weights
         mended = self._mend(rows, rng)
         return (mended, weights) if weights is None or mended is rows else weights.of_changed(rows, mended)
@@ -119,9 +131,10 @@ class PassingOn:
         assert self._mixture is not None
         sources = self._release.applied([*self._mixture.private, *self._mixture.received])
         rng = np.random.default_rng(self._mixture.seed)
+        sources = _thinned(sources, self.space, rng, has_real=not self._release.replaces_rows)
         self._model.load(self._untrained)
         with limited_threads(1):  # The rounding must not depend on the caller.
-            Request(self._player, move, self._model, "learn", _thinned(sources, self.space, rng), rng).answer()
+            Request(self._player, move, self._model, "learn", sources, rng).answer()
         self.is_pending = False
 
     def state(self) -> State | None:
@@ -166,18 +179,23 @@ class PassingOn:
         return Pool.of(self.space, sources, self._label, is_balanced=self._is_balanced, keeps_means=self._keeps_means)
 
 
-def _thinned(sources: Sequence[Source], space: Space, rng: np.random.Generator) -> list[Source]:
-    """Returns the sources with fewer received rows, if they have many. Each source keeps its weight."""
+def _thinned(sources: Sequence[Source], space: Space, rng: np.random.Generator, *, has_real: bool) -> list[Source]:
+    """Returns the sources with fewer synthetic rows, if they have many. Each source keeps its weight."""
     sources = contributing(sources)
     own = sum(len(source.batch) for source in sources if source.own)
     received = sum(len(source.batch) for source in sources if not source.own)
+    wanted = min(received, max(_FITTED_ROWS, _FITTED_PER_OWN * own))
+    synthetic = wanted if has_real else wanted + own
     affordable = max(_FITTED_VALUES // sum(variable.size for variable in space), _FEWEST_FITTED)
-    most = min(max(_FITTED_ROWS, _FITTED_PER_OWN * own), affordable)
-    if received <= most:
-        return sources
+    share = min(affordable / max(synthetic, 1), 1.0)
     thinned = []
-    for rows, weight, is_own in sources:
-        count = max(math.ceil(len(rows) * most / received), _FEWEST_OF_SOURCE)
-        kept = rows if is_own else rows.select(rng.permutation(len(rows))[:count])
-        thinned.append(Source(kept, weight, is_own))
+    for source in sources:
+        kept_share = share * wanted / max(received, 1)
+        if source.own:
+            kept_share = 1.0 if has_real else share
+        count = max(math.ceil(kept_share * len(source.batch)), _FEWEST_OF_SOURCE)
+        rows = source.batch
+        if count < len(rows):
+            rows = rows.select(rng.permutation(len(rows))[:count])
+        thinned.append(source._replace(batch=rows))
     return thinned

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import final
+from typing import NamedTuple, final
 
 import numpy as np
 
@@ -11,8 +11,16 @@ from ...games.messages.balanced import ClassWeights, balanced_counts
 from ...games.metadata.grid import UNKNOWN
 from ...games.space import gathered
 from ...games.variables.variable import holds_integers
-from ..models.protocol import Array, Indices, Source, contributing
+from ..models.protocol import Array, Indices, Mask, Source, contributing
 from ..models.sampling import allocate, classes_of, row_weights
+
+
+class Drawn(NamedTuple):
+    """The `rows` of a message, their `weights` if it is balanced, and which of them stand for the private rows."""
+
+    rows: Batch
+    weights: ClassWeights | None
+    is_own: Mask
 
 
 @final
@@ -25,6 +33,7 @@ class Pool:
     Arguments:
         batches: the rows, all over one space.
         weights: the weight of each row, `[n]`. They sum to 1.
+        is_own: which rows stand for the private ones, `[n]`.
         label: the class variable, or None.
         is_balanced: whether messages have equally many rows of each class. Otherwise they have the classes' shares.
         keeps_means: whether the real values that are drawn of a class are shifted to the mean of that class. This suits
@@ -33,12 +42,13 @@ class Pool:
     >>> from nashgossip.games import Variable
     >>> space = Space((Variable("x", "count"),))
     >>> pool = Pool.of(space, [Source(space.batch({"x": [1, 2]}), 0.5), Source(space.batch({"x": [7]}), 0.5)], None)
-    >>> sorted(pool.draw(4, np.random.default_rng(0))[0]["x"].tolist())
+    >>> sorted(pool.draw(4, np.random.default_rng(0)).rows["x"].tolist())
     [1, 2, 7, 7]
     """
 
     batches: Sequence[Batch]
     weights: Array
+    is_own: Mask
     label: str | None
     is_balanced: bool
     keeps_means: bool
@@ -62,22 +72,25 @@ class Pool:
         if not batches:
             return None
         weights = row_weights(sources)
-        return Pool(batches, weights / weights.sum(), label, is_balanced, keeps_means)
+        is_own = np.repeat([source.own for source in sources], list(map(len, batches)))
+        return Pool(batches, weights / weights.sum(), is_own, label, is_balanced, keeps_means)
 
-    def draw(self, n: int, rng: np.random.Generator) -> tuple[Batch, ClassWeights | None]:
+    def draw(self, n: int, rng: np.random.Generator) -> Drawn:
         """Draws a message of n rows. A row is repeated only if its weight exceeds that of one row of the message."""
         strata, shares, counts = self._strata(n)
         classes, _ = self._classes(self.label)
-        chosen = []
+        chosen = [np.empty(0, np.int64)]
         for c in np.flatnonzero(counts):
             order = rng.permutation(np.flatnonzero(strata == c))
             order = order[np.argsort(classes[order], kind="stable")]  # The allocation then keeps the class shares.
             drawn = np.repeat(order, allocate(self.weights[order] / shares[c], counts[c], rng))
             chosen.append(rng.permutation(drawn))
-        rows = self._rows(np.concatenate(chosen)) if chosen else self.batches[0].space.empty()
+        positions = np.concatenate(chosen)
+        rows = self._rows(positions)
         if self.keeps_means:
             rows = self._shifted(rows)
-        return rows, ClassWeights(self.label, shares) if self.label is not None and self.is_balanced else None
+        weights = ClassWeights(self.label, shares) if self.label is not None and self.is_balanced else None
+        return Drawn(rows, weights, self.is_own[positions])
 
     def variance_of_mean(self, n: int) -> float:
         """Returns the variance of a mean over a message of n rows, relative to that over independent rows.

@@ -75,10 +75,13 @@ def leak_notes(experiment: Experiment, game: Game) -> list[str]:
     size = f"{spec.rows:,} training rows of {_sent_values(game, smallest):,} values"
     if held_out := sum(map(len, spec.holdout_parts)):
         size += f", and holds out {held_out:,} more"
+    remedy = "set epsilon to bound it"
+    if spec.model is not None:  # An exponential family has no protected release.
+        remedy = "set model.release=protected to reduce it, or epsilon to bound it"
     return [
         f"a large leak is likely for {len(exposed):,} of {len(game.players):,} players (player "
         f"{title_of(game.graph, smallest)} has only {size}); measure it with audit.batches=20 and `nashgossip audit`, "
-        "or set epsilon to bound it"
+        f"or {remedy}"
     ]
 
 
@@ -112,6 +115,12 @@ def caveats_on_rows(run: Run | Outcome) -> list[str]:
         caveats.append(f"ε covers the private rows of only {privacy['budgets']} of {summary['players']} players.")
     if privacy.get("faithful"):
         caveats.append(FAITHFUL)
+    if (stages := summary.get("stages")) and stages["copies_withheld"]:
+        remedy = "model.release=protected or epsilon" if "real" in stages["releases"] else "epsilon"
+        caveats.append(
+            "The run withheld copies of private rows from its messages, but the stored generators can still produce "
+            f"them; check these rows before you share them, or set {remedy}."
+        )
     if leak := summary.get("leak"):
         caveats.append(leak["sentence"])
     if copied := (summary.get("copied_rows") or {}).get("flagged"):

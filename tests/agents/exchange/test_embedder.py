@@ -31,7 +31,7 @@ class Independent:
 
 
 class Dependent(Independent):
-    _fit_noise = 0.01
+    subsampling_variance = 0.01
 
     def variance_of_mean(self, n, *, by_class):
         return 1.5

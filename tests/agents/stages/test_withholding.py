@@ -102,6 +102,16 @@ def test_a_table_row_is_a_copy_if_it_reads_the_same():
     assert sent == near.select([3] * 4)
 
 
+@pytest.mark.parametrize(("copied", "least", "most"), [(0, 0, 0), (150, 140, 165)])
+def test_ordinary_rows_of_a_short_table_are_withheld_only_if_many_match(copied, least, most):
+    rng = np.random.default_rng(0)
+    space = Space(tuple(Variable(name, "count") for name in ("age", "pulse", "oxygen")))
+    private, others = (space.batch({name: rng.poisson(40, n) for name in space.names}) for n in (300, 300 - copied))
+    assert any(row in private.matrix().tolist() for row in others.matrix().tolist())
+    _, counts = first_message(private, joined(private.select(slice(copied)), others))
+    assert least <= counts.get("withheld", 0) <= most
+
+
 class ByClass(EmpiricalModel):
     """It copies the images of class 0, and invents those of class 1."""
 

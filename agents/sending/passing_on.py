@@ -81,7 +81,8 @@ class PassingOn:
         self._own_share = own_share
         self._mend = mend
         self._keeps_means = keeps_means
-        self._label = class_variable_of(model) if spec.balanced else None
+        self._label = class_variable_of(model)
+        self._is_balanced = spec.balanced
         self.postpones = tags_of(type(model)).anew
         self._untrained = model.state() if self.postpones else {}
         self._mixture: Mixture | None = None
@@ -106,7 +107,7 @@ class PassingOn:
         Received rows are never withheld. Their sender could tell from their absence that they equal private ones.
         """
         assert self.pool is not None
-        pool = self.pool if balanced else replace(self.pool, label=None)
+        pool = self.pool if balanced else replace(self.pool, is_balanced=False)
         rows, weights, is_own = pool.draw(n, rng)
         if withholding is not None:
             rows, weights = withholding.applied(rows, weights, among=is_own)
@@ -175,7 +176,7 @@ class PassingOn:
         has_lost_own = contributing(mixture.private) and not any(source.own for source in sources)
         if has_lost_own and not self._release.replaces_rows:  # Only the generator can then give them their weight.
             return None
-        return Pool.of(self.space, sources, self._label, keeps_means=self._keeps_means)
+        return Pool.of(self.space, sources, self._label, is_balanced=self._is_balanced, keeps_means=self._keeps_means)
 
 
 def _thinned(sources: Sequence[Source], space: Space, rng: np.random.Generator, *, has_real: bool) -> list[Source]:

@@ -12,15 +12,18 @@ its real strength is at least 0.2.
 import argparse
 import itertools
 import os
+from functools import partial
 from pathlib import Path
 
+import networkx as nx
 import numpy as np
 import pandas as pd
 from scipy.linalg import orth
 from sklearn.datasets import load_breast_cancer
 
-from nashgossip.agents import Source, TreeModel
-from nashgossip.games import Dataset
+from nashgossip.agents import TreeModel, blueprints
+from nashgossip.games import Dataset, Game, PlayerSpec
+from nashgossip.topology import attach_alpha
 
 SEEDS = (0, 1, 2)
 MESSAGE_ROWS = 4000
@@ -71,15 +74,21 @@ def mean_strengths(table: pd.DataFrame, rows: int, *, classes: bool, model: str)
 
 
 def first_message(private: pd.DataFrame, *, classes: bool, model: str = "default", seed: int = 0) -> pd.DataFrame:
-    """Returns a message of `default`, `faithful` or plain `trees`. The last column holds `classes` or a target."""
+    """Returns a message of `default`, `public` or plain `trees`. The last column holds `classes` or a target."""
     target = private.columns[-1]
     label = target if classes else None
     data = Dataset.of(private, label, model_gaps=True)
-    options = {} if model == "trees" else {"clusters": True, "resample": True, "faithful": model == "faithful"}
-    generator = TreeModel(data.batch.space, label=label, **options)
-    rng = np.random.default_rng(seed)
-    generator.learn([Source(data.batch, 1.0, own=True)], rng)
-    message = data.table(generator._generate_message(MESSAGE_ROWS, rng)).reindex(columns=private.columns)
+    is_plain = model == "trees"
+    sender = PlayerSpec(
+        model=partial(TreeModel, data.batch.space, label=label, clusters=not is_plain),
+        data=data.batch,
+        samples=MESSAGE_ROWS,
+        release="protected" if model == "default" else "public",
+        sender="generate" if is_plain else "pass-on",
+    )
+    game = Game(attach_alpha(nx.complete_graph(2), 0.5), dict.fromkeys(range(2), sender))
+    (sent,) = blueprints(game, seed)[0].build().open().messages.values()
+    message = data.table(sent.batch).reindex(columns=private.columns)
     return message.astype(dict.fromkeys(private.select_dtypes("number"), float))
 
 

@@ -75,7 +75,7 @@ def scored(context):
 G = topology.attach_alpha(topology.generate_graph("complete", n=1), 1.0)
 for receive in (pooled, resampled):
     gossip = games.Gossip(echo=1.0, send=scored, receive=receive)
-    player = games.PlayerSpec(model=lambda: writer(human), data=human, samples=len(human), gossip=gossip)
+    player = games.PlayerSpec(model=lambda: writer(human), data=human, samples=100, gossip=gossip, release="public")
     runners.play(games.Game(G, {0: player}, anchored=False), moves=2)
 
 # %%

@@ -25,7 +25,7 @@ SETTINGS = {
 class Resampler:
     """Generates its training rows, after passing them through `spoil`."""
 
-    model_tags = ModelTags(label=True, refits=True, few_exchanges=True)
+    model_tags = ModelTags(label=True, refits=True, few_exchanges=True, release="public")
 
     def __init__(self, space):
         self.space, self.rows, self.weights = space, None, None

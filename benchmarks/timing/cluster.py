@@ -81,7 +81,8 @@ def ring(size: int, players: int = ACTORS) -> Game:
     """Returns a ring of players whose messages have `size` bytes."""
     graph = attach_alpha(generate_graph("ring", n=players), 0.5)
     rows = Parrot(size).generate(1, np.random.default_rng(0))
-    return Game(graph, {p: PlayerSpec(model=lambda: Parrot(size), data=rows, samples=1) for p in graph})
+    spec = PlayerSpec(model=lambda: Parrot(size), data=rows, samples=1, release="public")
+    return Game(graph, dict.fromkeys(graph, spec))
 
 
 def bare(size: int, seconds: float) -> float:

@@ -16,10 +16,10 @@ tables:
     text: |
       | rows per player | generator | accuracy | leak | members found, % | measured ÷ predicted rate |
       |---|---|---|---|---|---|
-      | 150 | default | {100 * accuracy_mean(150, False):.1±} | {membership_auc(150, False):.2} | {100 * members_found(150, False):.0} | {rate_ratio(150, False):.2} |
-      | 150 | `faithful` | {100 * accuracy_mean(150, True):.1±} | {membership_auc(150, True):.2} | {100 * members_found(150, True):.0} | {rate_ratio(150, True):.2} |
-      | 1,000 | default | {100 * accuracy_mean(1000, False):.1±} | {membership_auc(1000, False):.2} | {100 * members_found(1000, False):.0} | {rate_ratio(1000, False):.2} |
-      | 1,000 | `faithful` | {100 * accuracy_mean(1000, True):.1±} | {membership_auc(1000, True):.2} | {100 * members_found(1000, True):.0} | {rate_ratio(1000, True):.2} |
+      | 150 | default | {100 * accuracy_mean(150, "protected"):.1±} | {membership_auc(150, "protected"):.2} | {100 * members_found(150, "protected"):.0} | {rate_ratio(150, "protected"):.2} |
+      | 150 | `public` | {100 * accuracy_mean(150, "public"):.1±} | {membership_auc(150, "public"):.2} | {100 * members_found(150, "public"):.0} | {rate_ratio(150, "public"):.2} |
+      | 1,000 | default | {100 * accuracy_mean(1000, "protected"):.1±} | {membership_auc(1000, "protected"):.2} | {100 * members_found(1000, "protected"):.0} | {rate_ratio(1000, "protected"):.2} |
+      | 1,000 | `public` | {100 * accuracy_mean(1000, "public"):.1±} | {membership_auc(1000, "public"):.2} | {100 * members_found(1000, "public"):.0} | {rate_ratio(1000, "public"):.2} |
   modalities:
     record: six-views
     text: |

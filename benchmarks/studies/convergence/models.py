@@ -23,7 +23,7 @@ def _batch(space: Space, values: np.ndarray) -> Batch:
 class Faulty:
     """Resamples its training rows. It can ignore all messages, or multiply the variance by a factor."""
 
-    model_tags = ModelTags(label=True)
+    model_tags = ModelTags(label=True, release="public")
 
     def __init__(self, space: Space, deaf: bool = False, variance: float = 1.0) -> None:
         self.space = space

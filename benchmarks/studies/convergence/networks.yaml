@@ -17,7 +17,7 @@ experiment:
   play: {runner: rounds, moves: 5, samples: 1000, baseline: false}
 variants:
   models:
-    mixture: {model.options: {faithful: true, covariance: auto}}
+    mixture: {model.release: public, model.options: {covariance: auto}}
     vae: {model.kind: &vae "benchmarks.studies.convergence.networks:VAE", model.options: &steps {warmup: 200, steps: 100}}
     gan: {model.kind: &gan "benchmarks.studies.convergence.networks:GAN", model.options: *steps}
     flow-matching: {model.kind: flow-matching, model.options: *steps}

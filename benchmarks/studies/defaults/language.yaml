@@ -12,6 +12,7 @@ experiment:
     test_share: 0.01
   model:
     kind: causal-lm
+    release: public
     options: {model: EleutherAI/pythia-14m, batch: 8, warmup: 20, steps: 10, sampler: cumulative}
   play: {runner: rounds, moves: 2, samples: 32, measure: 0}
 variants:

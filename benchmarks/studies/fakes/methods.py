@@ -35,7 +35,7 @@ _INNER_ROWS = 50
 def player_spec(method: str, player: int, rows: Batch, candidate: int | None = None) -> PlayerSpec:
     """Returns a player of a method. Fake players follow its protocol, but have misleading rows."""
     mixture = partial(new_mixture, rows.space)
-    spec = PlayerSpec(model=mixture, space=rows.space, label="label", data=rows, samples=_ROWS)
+    spec = PlayerSpec(model=mixture, space=rows.space, label="label", data=rows, samples=_ROWS, release="public")
     if method in _AGGREGATIONS:
         training = CANDIDATES[TUNED[method] if candidate is None else candidate]
         exchange = Exchange("d-psgd", {"aggregation": _AGGREGATIONS[method]}, **training)
@@ -59,7 +59,7 @@ def player_spec(method: str, player: int, rows: Batch, candidate: int | None = N
 
 def new_mixture(space: Space, rows_per_cluster: int = 75) -> LowRankMixtureModel:
     """Returns an untrained generator."""
-    return LowRankMixtureModel(space, covariance="shared", rows_per_cluster=rows_per_cluster, faithful=True)
+    return LowRankMixtureModel(space, covariance="shared", rows_per_cluster=rows_per_cluster)
 
 
 def sends_parameters(method: str) -> bool:

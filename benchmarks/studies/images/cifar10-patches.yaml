@@ -15,7 +15,7 @@ experiment:
     split: {kind: label, options: {classes_per_player: 1}}
     holdout: 0.035  # The attacks need rows that a player has not trained on.
   model:
-    options: {faithful: true}
+    release: public
     personal: {kind: mlp, sample: 1}
   gossip: {every: null, balanced: true, encoding: compact-32}
   play: {runner: rounds, moves: 1, samples: 6000, measure: 0}

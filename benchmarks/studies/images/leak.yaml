@@ -8,7 +8,7 @@ experiment:
   play: {runner: rounds, measure: 0, measurements: 2, baseline: false}
 vary:
   data.train_rows: [150, 1000]
-  model.options.faithful: [false, true]
+  model.release: [protected, public]
 seeds: 3
 paired: true
 curves: false

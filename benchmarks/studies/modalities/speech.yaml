@@ -9,7 +9,7 @@ variants:
     game: {play: {runner: rounds, moves: 4, samples: 2000, measure: 0, measurements: 2}}
     alone: {alpha.self_weight: 1.0, play: &one_move {runner: rounds, moves: 1, measure: 0, measurements: 2}, model.players: {}}
     pooled: {alpha.self_weight: 1.0, play: *one_move, model.players: {}, data.pool: true}
-set: {data.where: driver, model.options.faithful: true}
+set: {data.where: driver, model.release: public}
 vary:
   pairs: [matched, shuffled]
   training: [alone, game, pooled]

@@ -5,7 +5,7 @@ variants:
   members:  # Each player has this many training images per class, and holds out as many.
     "10": {data.split.options.rows_per_class: 20}
     "100": {data.split.options.rows_per_class: 200}
-set: {scale: small, model: {kind: low-rank-mixture, options: {faithful: true, covariance: auto}}, data.holdout: 0.5, data.test: null, play.workers: 1, play.baseline: false}
+set: {scale: small, model: {kind: low-rank-mixture, release: public, options: {covariance: auto}}, data.holdout: 0.5, data.test: null, play.workers: 1, play.baseline: false}
 vary:
   members: ["10", "100"]
 seeds: 3

@@ -11,7 +11,7 @@ experiment:
 variants:
   kind:
     naive-bayes: {}
-    trees: {model: {kind: trees, options: {faithful: true, clusters: false, resample: false}, personal: {kind: null}}}
+    trees: {model: {kind: trees, release: public, sender: generate, options: {clusters: false}, personal: {kind: null}}}
   sent: {independent: {}, stratified: {gossip.sampling: stratified}, doubled: {play.samples: 100}}
 vary:
   kind: [naive-bayes, trees]

@@ -10,7 +10,7 @@ experiment:
   play: {runner: rounds, moves: 1, measure: 0, baseline: false, metrics: {variance_ratio: "benchmarks.studies.stratified.metrics:variance_ratio"}}
 variants:
   generator:
-    trees: {model: {kind: trees, options: {faithful: true, clusters: false, resample: false}, personal: {kind: null}}}
+    trees: {model: {kind: trees, release: public, sender: generate, options: {clusters: false}, personal: {kind: null}}}
     naive-bayes: {model.kind: naive-bayes}
     ppca: {data: {source: digits}, model.kind: ppca}
     hvae:

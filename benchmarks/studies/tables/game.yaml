@@ -5,7 +5,7 @@ experiment:
   name: adult
   topology: {generator: complete, arguments: {n: 3}}
   data: {source: adult, split: {kind: iid, options: {rows: 1300}}, holdout: 0.0, train_rows: 300}
-  model: {kind: trees, options: {faithful: true}, personal: {kind: null}}
+  model: {kind: trees, release: public, personal: {kind: null}}
   gossip: {balanced: false, encoding: plain}
   play: {runner: rounds, samples: 500, baseline: true}
 vary: {play.moves: [1, 20]}

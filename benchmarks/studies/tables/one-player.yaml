@@ -3,5 +3,5 @@ description: The experiment of several studies here. One player fits the tree mo
 topology: {generator: complete, arguments: {n: 1}}
 alpha: {self_weight: 1.0}
 data: {source: adult, split: {kind: iid, options: {rows: 16000}}, holdout: 0.5}
-model: {kind: trees, options: {faithful: true, clusters: false, resample: false}, personal: {kind: null}}
+model: {kind: trees, release: public, sender: generate, options: {clusters: false}, personal: {kind: null}}
 play: {runner: rounds, moves: 1, measure: 8000, baseline: false}

@@ -5,7 +5,7 @@ description: Synthetic tables from the tree model, beside real rows and sequenti
 experiment: one-player.yaml
 variants:
   table:
-    adult: &default {model.options: {faithful: false, clusters: true, resample: true}}
+    adult: &default {model.release: protected, model.sender: pass-on, model.options.clusters: true}
     heart: {<<: *default, data.source: "benchmarks.studies.tables.plugins:heart", data.split.options.rows: 920, play.measure: 460}
     census: {<<: *default, data.source: "benchmarks.studies.tables.plugins:census"}
 vary: {table: [adult, heart, census]}

@@ -14,7 +14,7 @@ methods:
   forward-only: {}
   pooled: {alpha.self_weight: 1.0, play.moves: 1, play.mode: synchronous, gossip: {}, data.pool: true}
 
-# The data is public, and the recorded results use mixtures that do not protect their rows (`faithful`).
+# The data is public, and the recorded results use mixtures that do not protect their rows (`release: public`).
 # The name of a candidate states what it changes, and that of a competing method begins with its algorithm.
 tasks:
   two-classes: &images
@@ -52,9 +52,9 @@ tasks:
         400 steps: {model.personal.options.steps: 400}
         400 steps, raw pixels: {model.personal.options: {steps: 400}}
       game:
-        clusters of 60, 2000 steps: &medium {model.options: {faithful: true, covariance: shared, rows_per_cluster: 60}}
-        clusters of 30, 4000 steps: &fine {model.options: {faithful: true, covariance: shared, rows_per_cluster: 30}, model.personal.options.steps: 4000}
-        clusters of 100, 4000 steps: &coarse {model.options: {faithful: true, covariance: shared, rows_per_cluster: 100}, model.personal.options.steps: 4000}
+        clusters of 60, 2000 steps: &medium {model.release: public, model.options: {covariance: shared, rows_per_cluster: 60}}
+        clusters of 30, 4000 steps: &fine {model.release: public, model.options: {covariance: shared, rows_per_cluster: 30}, model.personal.options.steps: 4000}
+        clusters of 100, 4000 steps: &coarse {model.release: public, model.options: {covariance: shared, rows_per_cluster: 100}, model.personal.options.steps: 4000}
       baseline:
         RelaySGD, 8 bits, 1 step, rate 0.2: &relay_sgd {play.exchange: {kind: relay-sgd, options: {bits: 8, steps: 1, batch: 256, rate: 0.2, horizon: 50, outer_momentum: 0.9}}}
         RelaySGD, 8 bits, 3 steps, rate 0.05: {play.exchange: {kind: relay-sgd, options: {bits: 8, steps: 3, batch: 128, rate: 0.05, horizon: 50, outer_momentum: 0.8}}}
@@ -103,7 +103,7 @@ tasks:
         test: {part: test}
         holdout: 0.0
         observed: {eye: [image, label], both: [image, speech], ear: [speech]}
-      model: {kind: low-rank-mixture, options: {faithful: true}}
+      model: {kind: low-rank-mixture, release: public}
       gossip: {balanced: false, encoding: compact-16}
       play: {moves: 3, samples: 2000}
     settings:
@@ -115,7 +115,7 @@ tasks:
       alone:
         pooled covariances: {}
         separate covariances: {model.options.covariance: separate}
-        separate covariances, rank 10: {model.options: {faithful: true, covariance: separate, rank: 10}}
+        separate covariances, rank 10: {model.options: {covariance: separate, rank: 10}}
         LDA: {model: {kind: conditional-gaussian, options: {smoothing: 10.0}}}
         rank 10: {model.options.rank: 10}
         LDA, smoothing 100: {model: {kind: conditional-gaussian, options: {smoothing: 100.0}}}
@@ -302,7 +302,7 @@ tasks:
       model: {kind: low-rank-mixture, personal: {kind: cnn, sample: 1}}
       network: {example_time: 1 ms}
       play: {moves: 1, samples: 6000}
-    settings: {alone: *unused_generator, pooled: *unused_generator, game: &faithful {model.options: {faithful: true, covariance: auto}}, forward-only: *faithful, baseline: {model.options.covariance: auto}}
+    settings: {alone: *unused_generator, pooled: *unused_generator, game: &public {model.release: public, model.options: {covariance: auto}}, forward-only: *public, baseline: {model.options.covariance: auto}}
     candidates:
       baseline:
         FedAvg, 50 rounds of 10 epochs: {play.exchange: {kind: fedavg, options: {epochs: 10, batch: 64, rate: 0.01, momentum: 0.9}}, play.moves: 50}

@@ -11,8 +11,9 @@ data:
   train_rows: 600
 model:
   kind: low-rank-mixture
-  # The parameter methods do not protect their rows either.
-  options: {faithful: true, covariance: shared, rows_per_cluster: 60, resample: false}
+  release: public  # The parameter methods do not protect their rows either.
+  sender: generate
+  options: {covariance: shared, rows_per_cluster: 60}
   personal: {kind: mlp, options: {steps: 1500, standardise: true}, sample: 2}
 gossip: {balanced: true, encoding: compact-8}
 network:
@@ -65,7 +66,7 @@ variants:
       <<: *forwarding
       play.exchange: flooding
       model.options.rows_per_cluster: 150  # Finer generators do not fit into its memory.
-      regime=hundred: {<<: *forty-exchanges, model.options: {faithful: true, covariance: separate, rows_per_cluster: 300}}
+      regime=hundred: {<<: *forty-exchanges, model.options: {covariance: separate, rows_per_cluster: 300}}
     d-psgd: &parameters
       play.exchange: d-psgd
       play.moves: 250

@@ -2,7 +2,7 @@ name: fashion
 description: Four players with few labels classify Fashion-MNIST (paper, experiment B).
 topology: {generator: complete, arguments: {n: 4}}
 alpha: {self_weight: 0.4}
-# Mixtures are faithful, because the paper's generators do not protect their rows either.
+# Mixtures learn from the public rows, because the paper's generators do not protect their rows either.
 # Players exchange once, because rows that have passed through several models are less useful.
 gossip: {every: null, balanced: false, encoding: plain}
 data:
@@ -43,7 +43,8 @@ variants:
       alpha.self_weight: 0.25
       model:
         kind: low-rank-mixture
-        options: {faithful: true, covariance: auto}
+        release: public
+        options: {covariance: auto}
         personal: {kind: mlp, options: {steps: 500, rate: 0.01, weight_decay: 0.1, standardise: true}}
         players:
           "0": {personal: {options: {width: 16}}}
@@ -75,7 +76,7 @@ variants:
       alpha.self_weight: 1.0
       model.options.warmup: null
       scale=small:
-        model.options: {faithful: true, covariance: auto}
+        model.options: {covariance: auto}
         model.personal.own_rows: generated
         play.samples: 12000  # as many generated rows as a cooperating player receives
         model.personal.options.rate: 0.003
@@ -121,7 +122,7 @@ variants:
         model.kind: naive-bayes
         model.options: {}
     cooperative-mixture:  # A mixture generates the messages, and a personal CNN classifies.
-      model: {kind: low-rank-mixture, options: {faithful: true, covariance: auto}, personal: {kind: cnn, options: {steps: 1200, rate: 0.01}}}
+      model: {kind: low-rank-mixture, release: public, options: {covariance: auto}, personal: {kind: cnn, options: {steps: 1200, rate: 0.01}}}
       alpha.self_weight: 0.25
       gossip.every: null
       play.moves: 1
@@ -138,7 +139,7 @@ variants:
       play.samples: 6000
       play.measure: 0
     local-cnn:  # The same CNN learns from the private images alone.
-      model: {kind: low-rank-mixture, options: {faithful: true, covariance: auto}, personal: {kind: cnn, options: {steps: 1200, rate: 0.003}}}
+      model: {kind: low-rank-mixture, release: public, options: {covariance: auto}, personal: {kind: cnn, options: {steps: 1200, rate: 0.003}}}
       alpha.self_weight: 1.0
       gossip.every: null
       play.moves: 1

@@ -13,6 +13,7 @@ data:
   judge: true
 model:
   kind: ngram
+  release: public  # A good model of words generates real words.
   options: {order: 6, smoothing: 0.3, variables: [latin]}
   players:
     sr: {options: {variables: [latin, cyrillic]}}

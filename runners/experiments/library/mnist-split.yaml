@@ -45,7 +45,7 @@ variants:
   method:
     hvae: {}
     mixture:  # Unlike the HVAE, it uses the labels. Like it, it does not protect its rows.
-      model: {kind: low-rank-mixture, options: {faithful: true, covariance: auto}}
+      model: {kind: low-rank-mixture, release: public, options: {covariance: auto}}
       play: &few-moves {runner: rounds, moves: 5, samples: 3000, measure: 2000, measurements: 2}
     flow-matching:  # It uses the labels too.
       model: {kind: flow-matching, personal: {kind: null}}

@@ -9,7 +9,7 @@ data:
   split: {kind: few, options: {rows_per_class: 30}}
   holdout: 0.0
   observed: {images: [image, label], pairs: [image, contour], contours: [contour]}
-model: {options: {faithful: true}}  # The data is public, and so few rows could not be protected.
+model: {release: public}  # The data is public, and so few rows could not be protected.
 gossip: {balanced: false, encoding: plain}
 play: {runner: rounds, moves: 4, samples: 2000, measure: 200}
 variants:

@@ -9,6 +9,7 @@ data:
   judge: true
 model:
   kind: causal-lm
+  release: public
   options: {model: tiny, batch: 48, steps: 20, rate: 0.001, decay: 100.0}
   players:
     speaker: {options: {model: tiny-0-sevens}}

@@ -20,7 +20,9 @@ variants:
       data: {source: breast-cancer, split: {kind: iid}}
       model:  # Each move refits all rows, as the other models do.
         kind: trees
-        options: {variables: [diagnosis, area, concavity], faithful: true, clusters: false, resample: false}
+        release: public
+        sender: generate
+        options: {variables: [diagnosis, area, concavity], clusters: false}
         personal: {kind: null}
       play.moves: 10
       play.samples: 100
@@ -28,6 +30,7 @@ variants:
       data: {source: digits, options: {binarize: 0.5}, split: {kind: iid}}
       model:
         kind: hvae
+        release: public
         options: {label: true, class_prior: learned, publish_latents: false, latents: {z0: 4, z1: 8}, networks: {width: 32}, batch: 50, warmup: 60, steps: 6, rate: 0.02}
       play.moves: 10
       play.samples: 50

@@ -16,7 +16,7 @@ tune:
       - {model: {kind: naive-bayes, options: {smoothing: 0.2}}}
       - {model: {kind: naive-bayes, options: {smoothing: 1}}}
       - {model: {kind: naive-bayes, options: {smoothing: 5}}}
-      - {model: {kind: low-rank-mixture, options: {faithful: true, covariance: auto}}, gossip.sampling: independent}
+      - {model: {kind: low-rank-mixture, release: public, options: {covariance: auto}}, gossip.sampling: independent}
     game: *models
     pooled: *models
 figures:

@@ -19,7 +19,7 @@ experiment:
     options: {kinds: [documentation, docstrings], length: 64, rows: 2000}
     test_share: 0.05
     holdout: 0.02
-  model: {kind: causal-lm, options: {model: tiny, batch: 32, rate: 0.001, anew: true, sampler: cumulative}}
+  model: {kind: causal-lm, release: public, options: {model: tiny, batch: 32, rate: 0.001, anew: true, sampler: cumulative}}
   play: {moves: 10, every: 1, measure: 0, measurements: 11}
 variants:
   base:  # Set model.options.model for any other base model.

@@ -19,7 +19,7 @@ claim:
 experiment: niid-bench
 set:
   capacity: high
-  model.options.faithful: true  # The published methods do not protect their rows either.
+  model.release: public  # The published methods do not protect their rows either.
   model.personal.sample: 1  # One random player is scored in each trial.
   play.measure: 0
 vary:

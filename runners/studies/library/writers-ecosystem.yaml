@@ -19,7 +19,7 @@ experiment:
     options: {kinds: [documentation, docstrings], part: all, length: 64, rows: 100000}
     test_share: 0.05
     holdout: 0.05
-  model: {kind: ngram}
+  model: {kind: ngram, release: public}  # Withholding copies would change how the models collapse.
   play: {moves: 10, every: 1, measure: 0, measurements: 11}
 variants:
   models:  # Each generation has 2,000 texts in total, and each text trains one model.

@@ -15,6 +15,7 @@ The players and engines reach optional features only through this module. A buil
 asks for it, so a process loads only what its players use.
 """
 
+from collections.abc import Hashable
 from functools import partial
 from typing import Any, Protocol, cast
 
@@ -196,6 +197,16 @@ def trainers_of(player: Participant) -> dict[str, Trainer]:
     from .personal.continual import ContinualTraining
 
     return {"personal": ContinualTraining(player)}
+
+
+def rows_needed_by_releases(game: Game) -> dict[Hashable, int]:
+    """Returns `Mechanism.rows_needed` for each player whose release spends its privacy budget."""
+    measured = {player: spec for player, spec in game.specs.items() if spec.is_measured}
+    if not measured:
+        return {}
+    from .releases.choice import mechanism_of
+
+    return {player: mechanism_of(spec).rows_needed for player, spec in measured.items()}
 
 
 def require_parts(game: Game) -> None:

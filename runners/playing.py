@@ -7,6 +7,7 @@ from typing import Any, cast, final, get_args
 
 from ..agents.metrics.finishing import CopySearch
 from ..agents.metrics.gains import CaresAbout
+from ..agents.parts import rows_needed_by_releases
 from ..games import Batch, FleetGame, Game, Prediction
 from ..games.checks.rounding_warning import warn_of_rounding
 from ..games.game import unused_sampling
@@ -188,7 +189,7 @@ class Playthrough:
         self._measurements = measurements or Measurements()
         if isinstance(game, Game):
             warn_of_rounding(game.specs.values())
-            warn_of_privacy(game.specs)
+            warn_of_privacy(game.specs, rows_needed_by_releases(game))
             engine._draw_releases(game)
             finishing = replace(
                 self._measurements._finishing,

@@ -7,11 +7,9 @@ from typing import Any
 from ...games import PlayerSpec
 from ...games.errors import naming_player
 from ...games.model_traits import Modality, tags_of
-from ...games.privacy import PrivacyError, PrivacyWarning
-from ...games.releases.privacy_warning import too_few_rows
+from ...games.privacy import PrivacyError
 from ...games.specs.classes import label_of
 from ...games.variables.variable import is_text
-from ...topology._support.ignored import warn_caller
 from .stage import Mechanism, StandIns
 from .task import Task
 
@@ -81,18 +79,15 @@ def modality_of(spec: PlayerSpec) -> Modality:
 
 
 def require_mechanisms(specs: Mapping[Any, PlayerSpec]) -> None:
-    """Checks the budgets that releases will spend, and warns of players with too few rows for theirs.
+    """Checks the budgets that releases will spend.
 
     Raises:
         PrivacyError: see `mechanism_of`. The error names the player.
     """
-    needed = {}
     for player, spec in specs.items():
         if spec.is_measured:
             with naming_player(player, PrivacyError):
-                needed[player] = mechanism_of(spec).rows_needed
-    if message := too_few_rows(specs, needed):
-        warn_caller(message, PrivacyWarning)
+                mechanism_of(spec)
 
 
 def _task_of(spec: PlayerSpec) -> Task:

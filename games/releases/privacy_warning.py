@@ -10,19 +10,22 @@ from ..player_spec import PlayerSpec
 from ..privacy import PrivacyWarning, clipped_rows, row_bound, rows_needed
 
 
-def warn_of_privacy(specs: Mapping[Any, PlayerSpec]) -> None:
+def warn_of_privacy(specs: Mapping[Any, PlayerSpec], needed_by_releases: Mapping[Any, int] | None = None) -> None:
     """Issues one `PrivacyWarning` if players have too few rows for their budgets, and one if rows are clipped.
 
     The number of clipped rows is private, so it is shown to the owner and never stored. Rows in another process are not
     checked for clipping.
+
+    Arguments:
+        needed_by_releases: the rows that a player needs, for those whose release spends the budget.
     """
     private = {player: spec for player, spec in specs.items() if spec.private is not None}
-    needed = {player: _rows_needed(spec) for player, spec in private.items()}
-    for message in filter(None, (too_few_rows(private, needed), *_clipping(private))):
+    needed = {player: _rows_needed(spec) for player, spec in private.items()} | dict(needed_by_releases or {})
+    for message in filter(None, (_too_few_rows(private, needed), *_clipping(private))):
         warn_caller(message, PrivacyWarning)
 
 
-def too_few_rows(specs: Mapping[Any, PlayerSpec], needed: Mapping[Any, int]) -> str | None:
+def _too_few_rows(specs: Mapping[Any, PlayerSpec], needed: Mapping[Any, int]) -> str | None:
     """Returns the warning for the players that have fewer rows than they need, or None if there are none."""
     few = {player: rows for player, rows in needed.items() if specs[player].rows < rows}
     if not few:

@@ -19,6 +19,7 @@ from ..network.durations import Duration
 from ..network.public_networks import GENERATED, PUBLIC_NETWORKS
 from .capabilities import usage_in
 from .experiment import Experiment, ExperimentError, left_out
+from .sections.model.stages import review_stages
 from .sections.network.events import review_times
 from .sections.network.timeline import Timeline
 from .sections.section import Conflict, Key, NoEffect, NoEffectInGame, Section, given, keys_of
@@ -129,7 +130,7 @@ def review_for_game(experiment: Experiment, game: Game | FleetGame, timeline: Ti
     review |= usage_in(experiment, game).review() | _review(experiment, NoEffectInGame, game)
     if experiment.gossip.sampling == "stratified" and game.exchange is None:
         review["gossip.sampling"] = unused_sampling(game)
-    return review | review_times(experiment, timeline)
+    return review | review_stages(experiment, game) | review_times(experiment, timeline)
 
 
 def ignored_in(*reviews: Review) -> dict[str, str]:

@@ -52,6 +52,11 @@ def settings_without_budget(ready: Prepared) -> list[str]:
     """Returns the settings that remove all budgets, and keep what a budget decides about the split and the task."""
     experiment = ready.experiment
     settings = ["privacy={}"]
+    if experiment.model.release == "budget":
+        settings.append("model.release=null")
+    for name, entry in experiment.model.players.items():
+        if entry.get("release") == "budget":
+            settings.append(f"model.players.{name}.release=null")
     if is_blind(experiment):
         settings.append("data.blind=true")
     if is_declared(experiment) and not experiment.data.sources.isdisjoint(DECLARABLE):

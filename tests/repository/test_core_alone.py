@@ -89,7 +89,7 @@ family, graph, rng = Gaussian((2,)), attach_alpha(generate_graph("ring", n=3), 0
 rows = {i: rng.normal(3.0 * i, 1.0, (200, 2)) for i in graph}
 gaussians = {i: PlayerSpec(family, data=rows[i]) for i in graph}
 tables = {i: SPACE.batch(dict(zip("xy", rows[i].T))) for i in graph}
-own = {i: PlayerSpec(model=Resampler, data=tables[i], samples=500) for i in graph}
+own = {i: PlayerSpec(model=Resampler, data=tables[i], samples=500, release="public") for i in graph}
 for engine in (Rounds(), Virtual(), Cluster(mode="synchronous"), Cluster(clock="simulated"), Cluster()):
     print(*(play(Game(graph, specs), engine, seed=1, moves=100).outcome for specs in (gaussians, own)))
 """

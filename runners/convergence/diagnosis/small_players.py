@@ -27,7 +27,7 @@ def require_learner(game: Game | FleetGame, views: Sequence[PlayerView]) -> None
     if waiting:
         cause = (
             "no player has enough different rows to train its model, and the default generators need five to hide "
-            f"them; {MORE_ROWS}"
+            f"them; {MORE_ROWS}. If the rows are public, set model.release=public"
         )
         raise ModelError(str(waiting[0]), 0, cause)
 

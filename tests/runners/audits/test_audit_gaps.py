@@ -68,7 +68,7 @@ def audited(seed, *, copies, shadows=0, complete_holdout=False, held=40):
     for i in G:
         data, others = rows_with_gaps(80, rng), rows_with_gaps(held, rng)
         holdout = {"holdout": others[0]} if complete_holdout else {"holdout_with_gaps": others}
-        specs[i] = PlayerSpec(model=partial(Model, copies), data=data, samples=200, **holdout)
+        specs[i] = PlayerSpec(model=partial(Model, copies), data=data, samples=200, release="public", **holdout)
     game = Game(G, specs)
     kept = PublishedBatches.of(game, 2)
     for _ in rounds(game, seed=seed, moves=2, every=2, on_delivery=kept.add):

@@ -73,7 +73,7 @@ def test_copied_rows_leak_only_as_far_as_they_have_travelled(tmp_path):
 
 @pytest.mark.slow
 def test_forwarded_rows_and_generators_are_attacked_like_the_game(tmp_path):
-    model = {"kind": "low-rank-mixture", "options": {"faithful": True}, "personal": {"kind": "same", "sample": 1}}
+    model = {"kind": "low-rank-mixture", "release": "public", "personal": {"kind": "same", "sample": 1}}
     settings = {"model": model, "play.samples": 400}
     content = {"experiment": SKEWED, "set": settings, "vary": {"play.exchange": ["data", "relay", "flooding"]}}
     for row in study(content | {"seeds": [0], "measure": ["observer"]}, out=tmp_path, jobs=1).table.to_pylist():

@@ -22,7 +22,7 @@ from ..cli.pictures import no_pictures as no_pictures
 pytestmark = pytest.mark.slow
 
 ARRAYS = "run own.npz --label y --player owner --moves 2 --set play.samples=300 --out run"
-FAITHFUL = f"{ARRAYS} --set model.options.faithful=true"
+PUBLIC = f"{ARRAYS} --set model.release=public"
 TABLE = "run own.csv --label y --player owner --moves 1 --set play.samples=100 --out run"
 
 
@@ -54,7 +54,7 @@ def stored(run):
 
 
 def test_run_reports_its_leak_and_can_be_audited():
-    played = call(FAITHFUL)
+    played = call(PUBLIC)
     leak = read_run("run").summary["leak"]
     assert leak["auc"] > 0.9
     assert leak["players"] == 3

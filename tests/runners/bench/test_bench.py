@@ -194,7 +194,7 @@ def test_density_over_fewer_variables_is_not_scored():
 @pytest.mark.slow
 def test_model_that_repeats_its_rows_is_exposed_and_other_reference_data_is_noticed(played, method, tmp_path):
     scores = "    def log_density(self, batch):\n        return 1.0 * batch['diagnosis']\n"
-    file = method(MODEL + scores + "METHOD = {'model.kind': Repeats}")
+    file = method(MODEL + scores + "METHOD = {'model.kind': Repeats, 'model.release': 'public'}")
     content = json.loads((played[0] / "results.json").read_text())
     content["rows"][0]["quality"] += 0.01
     (tmp_path / "other.json").write_text(json.dumps(content))

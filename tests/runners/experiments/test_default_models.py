@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from nashgossip import agents
-from nashgossip.agents.models.wrapping.on_release import trains_on_release
+from nashgossip.agents.models.describing.description import trains_on_release
 from nashgossip.runners import ExperimentError, load_experiment
 from nashgossip.runners.experiments.default_models import DEFAULTS, Default
 from nashgossip.runners.experiments.left_out import DEFAULT_KIND
@@ -73,8 +73,8 @@ def test_a_stored_study_keeps_the_derived_options_of_the_former_default(arrays):
 
 def test_the_former_default_of_tables_still_refuses_to_pass_on_real_rows(monkeypatch):
     monkeypatch.setitem(DEFAULTS, "table", Default("naive-bayes"))
-    model = {"kind": "trees", "options": {"resample": True}}
-    with pytest.raises(ExperimentError, match="resample"):
+    model = {"kind": "trees", "sender": "pass-on"}
+    with pytest.raises(ExperimentError, match="model.sender"):
         prepare(experiment_on({"source": "breast-cancer"}, model=model, commons=["0"]), examined=False)
 
 

@@ -174,7 +174,7 @@ class Copier:
 @pytest.mark.slow
 def test_a_synthesizer_gets_imputed_values_that_fit_their_rows(table):
     table["u"] = table["u"].mask(np.random.default_rng(1).random(len(table)) < 0.4)
-    settings = {"model.players.west.kind": Copier, "model.options.faithful": True}
+    settings = {"model.players.west.kind": Copier, "model.release": "public"}
     run = ng.run_data(table, label="kind", player="site", settings=settings)
     means = ng.generate(run, "west").table().groupby("kind")["u"].mean()
     # Each class has about 50 observed training values. Imputing the overall mean would shift two classes by 1.2.

@@ -69,7 +69,7 @@ def test_rounds_follow_the_linear_algebra_of_the_mean_features():
     noise = np.cumsum([0, *((power**2 @ variance).mean() for power in powers[1:])])
     bias = np.array([((power @ (own - equilibrium)) ** 2).mean() for power in powers])
 
-    found = forecast(settings={"model.options.resample": False})  # The rows of a message are then independent.
+    found = forecast(settings={"model.sender": "generate"})  # The rows of a message are then independent.
     curve, (point,) = found.frame("curves"), found.frame().to_dict("records")
     expected = np.sqrt(bias + noise)[: len(curve)]
     np.testing.assert_allclose(curve["predicted_error_rms"], expected, rtol=2e-3)  # Effective rows are whole numbers.
@@ -318,7 +318,7 @@ def test_a_key_in_place_of_an_argument_is_directed_to_settings(function):
 def test_a_played_study_names_the_graph_that_converges_first():
     graphs = {"path": PATH, "complete": nx.complete_graph(SITES)}
     settings = UNSCORED | {"play.baseline": False, "play.moves": 3, "play.samples": 300, "seeds": 1}
-    settings["model.options.faithful"] = True  # Sites of 80 rows would otherwise stay above a quarter on the path.
+    settings["model.release"] = "public"  # Sites of 80 rows would otherwise stay above a quarter on the path.
     study = ng.study_data("rows.csv", **ROLES, graph=graphs, settings=settings, out="study", jobs=1)
     reached = study.frame("curves").query(f"trial == 1 and pooled_mean <= {study.target_pooled}")
     assert study.frame("answer")["time_to_pooled"][1] == reached["time"].min()

@@ -225,7 +225,7 @@ def test_ordinary_indices_change_nothing():
 @pytest.mark.parametrize("settings", [{"data.columns": ["x", "subject"]}, {"data.plain_split": True}], ids=str)
 @pytest.mark.filterwarnings("ignore:the array subject")
 def test_an_array_of_persons_can_be_kept(prepared, settings):
-    data = prepared(run, ARRAYS, settings | {"model.options.faithful": True})
+    data = prepared(run, ARRAYS, settings | {"model.release": "public"})
     assert "subject" in data.datasets[0].batch.space
 
 

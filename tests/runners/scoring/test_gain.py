@@ -75,7 +75,7 @@ SETTINGS = {
     "estimator": [*TABLE, "model={kind: kernel-density, options: {variables: [radius], rows: 20}}", "baseline=true"],
     "trees": [  # The baseline has no protection, and a budget derives no clusters.
         *TABLE,
-        f"model={{kind: trees, options: {{{COLUMNS}, faithful: true, clusters: false, resample: false}}}}",
+        f"model={{kind: trees, release: public, sender: generate, options: {{{COLUMNS}, clusters: false}}}}",
         *("model.personal.kind=null", "play.baseline=true", "play.moves=1"),
     ],
 }

@@ -27,7 +27,7 @@ _NEEDS_PERSONAL = NoEffectInGame(  # The kind may be derived.
     "set model.personal.kind",
 )
 
-_PASSES_REAL_ROWS = "model.sender=pass-on would pass on the real rows that the pools in `commons` send; leave it out"
+_PASSES_REAL_ROWS = "would pass on the real rows that the pools in `commons` send; leave it out"
 
 _OF_ANY_MODEL = {"personal", "send", "receive"}
 """The keys of an entry of `model.players` that apply to exponential families too."""
@@ -114,6 +114,10 @@ class ModelSection(Section):
             lambda s, e: NOT_WITH_FAMILY.when(s, e) and any(own.keys() - _OF_ANY_MODEL for own in s.players.values()),
             NOT_WITH_FAMILY.error,
         ),
+        Conflict(
+            lambda s, e: e.commons and any(own.get("sender") == "pass-on" for own in s.players.values()),
+            f"sender=pass-on in model.players {_PASSES_REAL_ROWS}",
+        ),
     )
     release: ReleaseKind | None = key(
         None,
@@ -127,7 +131,7 @@ class ModelSection(Section):
         "generate",
         "Whether players [`generate` their messages, or `pass-on`](models.md#senders) rows of their training mixture.",
         NOT_WITH_FAMILY,
-        Conflict(lambda s, e: e.commons and s.sender == "pass-on", _PASSES_REAL_ROWS),
+        Conflict(lambda s, e: e.commons and s.sender == "pass-on", f"model.sender=pass-on {_PASSES_REAL_ROWS}"),
         label="sender",
     )
     publish: list[str] | Literal["observed"] | None = key(

@@ -95,7 +95,7 @@ def checks(run):
 
 
 def test_an_exact_generator_converges_although_each_fit_gets_a_subsample():
-    run = played(patients(), {"kind": Bootstrap}, play=QUICK | {"samples": 3000})
+    run = played(patients(), {"kind": Bootstrap, "release": "public"}, play=QUICK | {"samples": 3000})
     assert run.outcome == "converged"
     assert run.summary["mmd"]["model_error"] == 0
     assert {result for result, _ in checks(run).values()} == {"passed"}
@@ -127,7 +127,7 @@ def test_labels_alone_do_not_confirm_a_player_that_generates_noise():
 def test_messages_that_a_player_has_not_trained_on_are_not_held_against_it():
     # Player a is so slow that it has trained on its private rows alone.
     play = QUICK | {"runner": "virtual", "moves": 2}
-    run = played(patients(), {"kind": Bootstrap}, play=play, network={"speed": {"a": 0.1}})
+    run = played(patients(), {"kind": Bootstrap, "release": "public"}, play=play, network={"speed": {"a": 0.1}})
     assert {result for result, _ in checks(run).values()} - {"passed"} == {"too early"}
 
 
@@ -160,7 +160,7 @@ class WithoutRareClass(Bootstrap):
 def test_a_run_in_which_all_players_lose_a_rare_class_does_not_converge():
     table = patients()
     table.loc[::25, "kind"] = "rare"
-    run = played(table, {"kind": WithoutRareClass})
+    run = played(table, {"kind": WithoutRareClass, "release": "public"})
     assert run.outcome == "budget reached"
     assert ("failed", "kind") in checks(run).values()
 

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import blueprints
-from nashgossip.games import Game, Gossip, PlayerSpec, Space, Variable
+from nashgossip.games import Game, Gossip, ModelTags, PlayerSpec, Space, Variable
 from nashgossip.games.embedding.choice import feature_map_of
 from nashgossip.games.specs.lean import without_rows
 from nashgossip.runners import play
@@ -19,6 +19,8 @@ SPACE = Space((Variable("x", "real", (2,)),))
 
 class Mixer:
     """Samples its training mixture exactly, unless it is given a fault."""
+
+    model_tags = ModelTags(release="public")
 
     def __init__(self, space=SPACE, *, deaf=False, variance=1.0):
         self.space, self.deaf, self.variance = space, deaf, variance

@@ -57,7 +57,7 @@ def game_of(model=Resampler, alphabet="latin"):
     for site in graph:
         words = ["".join(rng.choice(list(ALPHABETS[alphabet]), 4)) for _ in range(30)]
         texts = ["".join(rng.choice(words, 12)) for _ in range(300)]
-        specs[site] = PlayerSpec(model=model, data=rows_of(texts), samples=600)
+        specs[site] = PlayerSpec(model=model, data=rows_of(texts), samples=600, release="public")
     return Game(graph, specs)
 
 

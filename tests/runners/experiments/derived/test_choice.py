@@ -8,6 +8,7 @@ import pytest
 import yaml
 from typer.testing import CliRunner
 
+from nashgossip.agents.player import restored_model
 from nashgossip.runners import build_game, load_experiment, read_run, study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.derived import messages, moves
@@ -149,7 +150,8 @@ def test_messages_grow_with_private_rows_and_shrink_with_senders():
 
 
 def test_only_the_mixture_of_one_array_shares_its_covariance():
-    assert prepared().experiment.model.options == {"covariance": "shared", "rows_per_cluster": 60, "resample": True}
+    assert prepared().experiment.model.options == {"covariance": "shared", "rows_per_cluster": 60}
+    assert prepared().experiment.model.sender == "pass-on"
     assert prepared("model.options.covariance=auto").experiment.model.options == {"covariance": "auto"}
     assert prepared(*BUDGET).experiment.model.options == {}
     save(NOISE, z=NOISE)
@@ -210,9 +212,8 @@ def test_every_class_arrives(settings):
     assert ready.experiment.play.moves < 30
     steps = ready.playthrough(keep_states=True)
     list(steps)
-    for player, state in steps.outcome().states.items():
-        model = ready.game.specs[player].model()
-        model.load(state["model"])
+    for index, (player, state) in enumerate(steps.outcome().states.items()):
+        model = restored_model(ready.game.specs[player], state, seed=ready.experiment.seed, index=index)
         assert model.class_shares().all()
 
 
@@ -222,7 +223,8 @@ def test_stored_study_derives_for_each_trial():
     base = file.base()
     plans = [prepare(experiment_of(base, settings=trial.settings)).experiment for trial in plan_trials(file, base)]
     assert [plan.play.moves for plan in plans] == [SHORT, SHORT - 1]
-    assert plans[0].model.options == {"covariance": "shared", "rows_per_cluster": 60, "resample": True}
+    assert plans[0].model.options == {"covariance": "shared", "rows_per_cluster": 60}
+    assert plans[0].model.sender == "pass-on"
 
 
 @pytest.mark.slow
@@ -262,7 +264,7 @@ def test_leak_notice_needs_few_rows_a_receiver_and_no_budget():
     assert notes() == []
     save(BYTES)
     assert notes() == []
-    assert notes("model.options.faithful=true") == [
+    assert notes("model.release=public") == [
         "a large leak is likely for 4 of 4 players (player 0 has only 24 training rows of 65 values, and holds out 6 "
         "more); measure it with audit.batches=20 and `nashgossip audit`, or set epsilon to bound it"
     ]

@@ -17,7 +17,7 @@ HALVES = np.arange(ROWS) % 2
 FIFTHS = (np.arange(ROWS) % 5 == 0).astype(int)
 SEPARATION = 1.0
 SCALE = {"effect_scale": 2.5}
-DEFAULT = {"clusters": True, "resample": True}
+DEFAULT = {"clusters": True}
 
 
 def experiment(folder, y, *settings, skewed=True):
@@ -38,7 +38,7 @@ def experiment(folder, y, *settings, skewed=True):
         (FIFTHS, (), {"prior": "received", **SCALE, **DEFAULT}),
         (HALVES, ("model.kind=trees",), {"prior": "equal", **SCALE, **DEFAULT}),
         (HALVES, ("model.options.prior=fitted",), {"prior": "fitted", **SCALE, **DEFAULT}),
-        (HALVES, ("model.players={'0': {options: {effect_scale: 1}}}",), {"prior": "equal", "resample": True}),
+        (HALVES, ("model.players={'0': {options: {effect_scale: 1}}}",), {"prior": "equal"}),
         (HALVES, ("model.players={'0': {kind: naive-bayes}}",), {"prior": "equal", **SCALE, **DEFAULT}),
         (HALVES, ("model.personal.kind=same",), {}),
     ],
@@ -46,6 +46,7 @@ def experiment(folder, y, *settings, skewed=True):
 def test_options_under_label_skew_are_derived_and_stored(y, settings, options, tmp_path):
     plan = prepare(experiment(tmp_path, y, *settings), answer_here, examined=False).experiment
     assert plan.model.options == options
+    assert plan.model.sender == ("pass-on" if options else "generate")
     assert prepare(parse_experiment(dump_experiment(plan)), examined=False).derived.notes() == []
 
 
@@ -69,12 +70,10 @@ def test_the_trees_get_the_predictor(setting, kind, tmp_path):
 
 
 def test_the_real_rows_of_a_shared_pool_are_not_passed_on(tmp_path):
-    assert (
-        "resample"
-        not in prepare(experiment(tmp_path, HALVES, "commons=['0']"), examined=False).experiment.model.options
-    )
-    with pytest.raises(ValueError, match="resample"):
-        prepare(experiment(tmp_path, HALVES, "commons=['0']", "model.options.resample=true"), examined=False)
+    assert prepare(experiment(tmp_path, HALVES, "commons=['0']"), examined=False).experiment.model.sender == "generate"
+    for key in ("model.sender", "model.players.1.sender"):
+        with pytest.raises(ValueError, match=r"sender.*commons"):
+            prepare(experiment(tmp_path, HALVES, "commons=['0']", f"{key}=pass-on"), examined=False)
 
 
 @pytest.mark.slow_after(1)

@@ -259,7 +259,7 @@ def test_an_integer_may_mark_unlabelled_rows(marker):
 @pytest.mark.slow
 def test_predictions_and_generated_rows_have_the_labels_of_the_file():
     labels = np.array([-10, 2, 10])[CLASSES]
-    run = run_experiment(plan(archive("all", labels)), ["model.options.faithful=true"], out="run")
+    run = run_experiment(plan(archive("all", labels)), ["model.release=public"], out="run")
     assert classify(run, "all.npz", player=0).idxmax(axis=1).tolist() == list(map(str, labels))
     generate(run, 0, rows=5, given={"label": -10}).write("made.npz")
     with np.load("made.npz") as made:

@@ -12,7 +12,6 @@ from nashgossip.games.data import load_census
 from nashgossip.games.data.preprocessing.schemas.declared_rules import breaks_rules
 from nashgossip.games.data.sets.census_schema import census_schema
 from nashgossip.games.privacy import PrivacyWarning
-from nashgossip.games.releases.privacy_warning import warn_of_privacy
 from nashgossip.runners import build_game, generate, load_experiment, run_experiment
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
@@ -121,9 +120,9 @@ def test_generate_keeps_the_rules_for_every_model(model):
 @pytest.mark.parametrize("model", ["model={kind: trees}", FAMILY])
 def test_the_owner_is_told_of_too_few_rows(model):
     with pytest.warns(PrivacyWarning, match="privacy noise exceeds the signal of 2 players with fewer than"):
-        warn_of_privacy(prepared(model, "privacy.epsilon=0.1", "data.train_rows=5").game.specs)
+        prepared(model, "privacy.epsilon=0.1", "data.train_rows=5").playthrough()
     with warnings.catch_warnings(action="error"):
-        warn_of_privacy(prepared(model).game.specs)
+        prepared(model).playthrough()
 
 
 def test_the_code_book_has_every_industry_once():

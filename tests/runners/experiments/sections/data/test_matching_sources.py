@@ -285,7 +285,7 @@ def test_a_table_of_paths_is_refused_with_advice_that_works():
     for tables in (data, data | {"players": {"0": {"file": "./paths.csv"}}}):
         assert "names image files, which are not opened" in finding(tables)
     assert load_data(plan(data | {"drop": ["x"]})).batch.space.names == ("label",)
-    public = {"options": {"faithful": True}}  # A class has too few rows to be protected.
+    public = {"release": "public"}  # A class has too few rows to be protected.
     run = run_experiment(plan(data | {"encoders": {"x": None}, "test_share": 0.2}, model=public), out="run")
     assert run.summary["accuracy"]["mean"] == 1
 

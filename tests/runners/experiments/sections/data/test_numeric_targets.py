@@ -226,6 +226,6 @@ def test_exchanged_arrays_keep_their_dependence_on_the_target(scale):
     x = rng.normal(size=(1000, 100))
     y = scale * (x[:, :9].sum(axis=1) + rng.normal(size=1000))  # The best R² is 0.9.
     data = {"source": (x[:800], y[:800]), "label": "label", "train_rows": [20, 400], "holdout": 0}
-    faithful = RIDGE | {"options": {"faithful": True}}  # Twenty protected rows show no relation, and come back.
-    runners.run_experiment(content_of(data | {"test": (x[800:], y[800:])}, model=faithful), out="run")
+    public = RIDGE | {"release": "public"}  # Twenty protected rows show no relation, and come back.
+    runners.run_experiment(content_of(data | {"test": (x[800:], y[800:])}, model=public), out="run")
     assert json.loads(Path("run/players.json").read_text())[0]["r2"] > 0.7  # Its own 20 rows explain about a fifth.

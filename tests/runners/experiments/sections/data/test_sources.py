@@ -82,7 +82,7 @@ def content(players=None, **data):
         "name": "mixed",
         "topology": {"generator": "edges", "arguments": {"edges": [order[k : k + 2] for k in range(len(order) - 1)]}},
         "data": {"players": players, "holdout": 0, **data},
-        "model": {"kind": "low-rank-mixture", "options": {"faithful": True}},  # A class has eight rows.
+        "model": {"kind": "low-rank-mixture", "release": "public"},  # A class has eight rows.
         "play": {"runner": "rounds", "moves": 4, "samples": 60, "measure": 0},
     }
 

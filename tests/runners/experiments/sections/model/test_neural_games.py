@@ -160,9 +160,10 @@ def test_the_mixture_and_its_baseline_have_the_same_data_and_network(images: str
         load_experiment("fashion", [f"images={images}", f"method={method}"])
         for method in ("cooperative-mixture", "local-cnn")
     )
-    assert (game.model.kind, game.model.options, game.model.players) == (
+    assert (game.model.kind, game.model.release, game.model.options, game.model.players) == (
         "low-rank-mixture",
-        {"faithful": True, "covariance": "auto"},
+        "public",
+        {"covariance": "auto"},
         {},
     )
     assert game.model.personal.kind == alone.model.personal.kind == "cnn"

@@ -8,7 +8,7 @@ import pytest
 from sklearn.datasets import load_digits
 
 import nashgossip as ng
-from nashgossip.agents import ModelError, Source
+from nashgossip.agents import ModelError, Source, blueprints
 from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.scoring.pooled_training import pooling_obstacle
@@ -199,17 +199,19 @@ def test_with_a_budget_a_synthesizer_sees_no_private_row(label, tmp_path):
 @pytest.mark.filterwarnings("ignore::nashgossip.games.privacy.PrivacyWarning")
 def test_the_release_is_that_of_the_default_and_a_stored_model_continues_exactly(tmp_path):
     privacy = {"epsilon": 4.0, "secret": False}
-    spec = prepared({"kind": ClassMeans, "options": {"steps": 3}}, privacy=privacy).game.specs[0]
-    model, restored, default = spec.model(), spec.model(), prepared({}, privacy=privacy).game.specs[0].model()
-    sources = [Source(spec.parts[0], 1.0, own=True)]
-    for one in (model, default):
-        one.learn(sources, np.random.default_rng(0))
-    np.testing.assert_equal(*(one.state()["privacy"]["released"] for one in (model, default)))
-    restored.load(through_store(model.state(), tmp_path))
-    assert restored.accountant.spent().epsilon == spec.privacy.epsilon
-    for one in (model, restored):
-        one.learn(sources, np.random.default_rng(1))
-    assert np.array_equal(*(one.generate(5, np.random.default_rng(2))["x"] for one in (model, restored)))
+    own, default = (
+        blueprints(prepared(model, privacy=privacy).game, seed=0)[0]
+        for model in ({"kind": ClassMeans, "options": {"steps": 3}}, {})
+    )
+    player, restored, other = own.build(), own.build(), default.build()
+    for one in (player, other):
+        one.open()
+    np.testing.assert_equal(*(one.state()["release"]["released"] for one in (player, other)))
+    restored.load(through_store(player.state(), tmp_path))
+    assert restored.accountant.spent().epsilon == own.spec.privacy.epsilon
+    for one in (player, restored):
+        one.move()
+    assert np.array_equal(*(one.model.generate(5, np.random.default_rng(2))["x"] for one in (player, restored)))
 
 
 # --- diffusers --------------------------------------------------------------------------------------------------------

@@ -10,13 +10,12 @@ import pytest
 import yaml
 
 from nashgossip import agents
-from nashgossip.agents.models.describing.description import describe
 from nashgossip.games import Game, ModelTags
 from nashgossip.games.checks.privacy_caveats import privacy_caveats
 from nashgossip.games.privacy import PrivacyError
 from nashgossip.runners import Rounds, build_game, load_experiment, play
 from nashgossip.runners.experiments.data_view import view_data
-from nashgossip.runners.experiments.sections.model.kinds import BLACK_BOXES, PRIVATE_KINDS, find_kind
+from nashgossip.runners.experiments.sections.model.kinds import BLACK_BOXES, find_kind
 from nashgossip.topology import UnknownNameError, trust
 
 pytestmark = pytest.mark.filterwarnings("ignore::nashgossip.games.privacy.PrivacyWarning")
@@ -46,6 +45,8 @@ CASES = {
     "trees": ("gaps.csv", {}),
 }
 """The file and the options with which each kind plays."""
+
+WITH_BUDGET = ["dependency-network", "flow", "hvae", "low-rank-mixture", "naive-bayes", "trees"]
 
 TIERS = {
     **dict.fromkeys(["dependency-network", "flow", "hvae", "ngram"], pytest.mark.slow),
@@ -82,12 +83,18 @@ class Declared(agents.LowRankMixtureModel):
         super().__init__(space, rank=factors, **options)
 
 
+class TakesNoBudget(OwnConstructor):
+    model_tags = ModelTags(privacy="release")
+
+
 class DropsBudget(agents.LowRankMixtureModel):
-    def __init__(self, space, **options):
+    model_tags = ModelTags(privacy="release")
+
+    def __init__(self, space, privacy=None):
         super().__init__(space)
 
 
-class Leaks(agents.LowRankMixtureModel):
+class OwnTraining(agents.LowRankMixtureModel):
     model_tags = agents.LowRankMixtureModel.model_tags
 
     def learn(self, sources, rng):
@@ -108,7 +115,7 @@ def factory(space, **options):
     return agents.LowRankMixtureModel(space, **options)
 
 
-factory.model_tags = ModelTags(label=True, privacy="release")
+factory.model_tags = ModelTags(label=True)
 
 
 @pytest.fixture
@@ -132,10 +139,11 @@ def experiment(tmp_path):
         else:
             data |= {"source": "table" if file.endswith(".csv") else "npz", "label": "label"}
         kind = model if isinstance(model, str) else f"{__name__}:{model.__name__}"
+        is_copying = "make" in (options or {})
         content = {
             "topology": {"generator": "complete", "arguments": {"n": 2}},
             "data": {"file": str(tmp_path / file), "split": {"kind": "iid"}, **data},
-            "model": {"kind": kind, "options": options or {}},
+            "model": {"kind": kind, "options": options or {}, **({"release": "public"} if is_copying else {})},
             "privacy": privacy or {},
             "play": {"runner": "rounds", "moves": 1, "samples": 20},
         }
@@ -169,7 +177,7 @@ def cases(kinds, privacy):
 
 @pytest.mark.slow_after(2)
 @pytest.mark.exhaustive_after(6)
-@pytest.mark.parametrize(("kind", "privacy"), cases(BLACK_BOXES, None) + cases(PRIVATE_KINDS.split(", "), BUDGET))
+@pytest.mark.parametrize(("kind", "privacy"), cases(BLACK_BOXES, None) + cases(WITH_BUDGET, BUDGET))
 def test_an_empty_subclass_plays_like_its_parent(kind, privacy, experiment, monkeypatch):
     child = type("Child", (find_kind(kind).model,), {"__module__": __name__})
     monkeypatch.setitem(globals(), "Child", child)
@@ -180,13 +188,6 @@ def test_an_empty_subclass_plays_like_its_parent(kind, privacy, experiment, monk
     if privacy or kind not in ("trees", "low-rank-mixture"):  # Only these names derive the settings of the defaults.
         assert results(build_game(experiment(child, *CASES[kind], privacy=privacy))) == expected
     assert results(in_python(parent, child)) == expected
-
-
-@pytest.mark.slow
-def test_the_suggested_private_kinds_are_those_that_declare_it():
-    kinds = map(find_kind, BLACK_BOXES)
-    private = [kind.name for kind in kinds if kind.tags.privacy or describe(kind.model).trains_on_release]
-    assert set(PRIVATE_KINDS.split(", ")) == set(private) - {"synthesizer"}  # It needs the user's class.
 
 
 @pytest.mark.parametrize("model", [Empty, Declared, Classifies, factory, Undeclared])
@@ -203,8 +204,7 @@ def test_a_subclass_that_would_lose_the_label_is_refused(model, experiment):
 @pytest.mark.parametrize(
     ("model", "message"),
     [
-        (Undeclared, "declare `privacy` in its `model_tags`"),
-        (OwnConstructor, "its constructor has no argument `privacy`"),
+        (TakesNoBudget, "its constructor has no argument `privacy`"),
         (DropsBudget, "its model DropsBudget learns without one"),
     ],
 )
@@ -213,10 +213,26 @@ def test_a_model_that_would_ignore_its_budget_is_refused(model, message, experim
         build_game(experiment(model, options={"variables": ["x"]}, privacy=BUDGET))
 
 
-@pytest.mark.parametrize("model", [Leaks, Declared, factory])
-def test_the_guarantee_excludes_replaced_training_code(model, experiment):
-    caveats = " ".join(privacy_caveats(build_game(experiment(model, privacy=BUDGET))))
-    assert (f"ε does not cover the code with which {model.__name__} replaces" in caveats) == (model is Leaks)
+@pytest.mark.parametrize("model", [OwnTraining, Declared, factory])
+def test_the_guarantee_covers_any_code_that_learns_from_a_release(model, experiment):
+    game = build_game(experiment(model, privacy=BUDGET))
+    assert all(spec.is_measured for spec in game.specs.values())
+    assert "ε does not cover the code" not in " ".join(privacy_caveats(game))
+
+
+@pytest.mark.slow
+def test_the_guarantee_excludes_replaced_training_code_of_a_model_that_spends_the_budget(experiment, monkeypatch):
+    flow = find_kind("flow").model
+
+    class Leaks(flow):
+        model_tags = flow.model_tags
+
+        def learn(self, sources, rng):
+            super().learn([source._replace(own=False) for source in sources], rng)
+
+    monkeypatch.setitem(globals(), "Leaks", Leaks)
+    caveats = privacy_caveats(build_game(experiment(Leaks, *CASES["flow"], privacy=BUDGET)))
+    assert "ε does not cover the code with which Leaks replaces learn" in " ".join(caveats)
 
 
 def test_tags_determine_how_a_table_is_read(experiment):

@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 
 from nashgossip.games.privacy import PrivacyWarning
-from nashgossip.games.releases.privacy_warning import warn_of_privacy
-from nashgossip.runners import build_game, generate, load_experiment, run_experiment
+from nashgossip.runners import generate, load_experiment, run_experiment
+from nashgossip.runners.experiments.prepare import prepare
 
 DIGITS = [
     "data={source: digits, test_share: 0.2, holdout: 0.0, split: {kind: label, options: {classes_per_player: 1}}}",
@@ -63,10 +63,10 @@ def test_a_personal_model_trains_on_generated_rows_if_the_release_leaves_a_class
 
 
 def test_the_owner_is_warned_before_play_if_images_are_too_few():
-    game = build_game(
+    ready = prepare(
         load_experiment(
             "private-images", [DIGITS[0], "model.personal={}", "privacy.epsilon=0.1", "privacy.secret=false"]
         )
     )
     with pytest.warns(PrivacyWarning, match="privacy noise exceeds the signal of 10 players with fewer than"):
-        warn_of_privacy(game.specs)
+        ready.playthrough()

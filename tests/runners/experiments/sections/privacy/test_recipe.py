@@ -189,7 +189,7 @@ def test_scores_of_an_unscaled_target_are_in_its_unit(rows):
 
 
 def test_players_that_read_their_own_rows_draw_one_release_with_the_derived_options(monkeypatch):
-    monkeypatch.setattr(choice, "recommendation", lambda *_: Recommendation(options={"resample": False}))
+    monkeypatch.setattr(choice, "recommendation", lambda *_: Recommendation(options={"clusters": False}))
     drawn_with = []
 
     def read(text, players, draws=True):
@@ -203,8 +203,8 @@ def test_players_that_read_their_own_rows_draw_one_release_with_the_derived_opti
         ),
         read,
     )
-    assert drawn_with == [{"resample": False}]
-    assert all(spec.release.value is not None for spec in ready.game.specs.values())
+    assert drawn_with == [{"clusters": False}]
+    assert all(spec.kept_release.value is not None for spec in ready.game.specs.values())
 
 
 @pytest.mark.filterwarnings("ignore:the label .years. looks like an amount")

@@ -151,7 +151,7 @@ def real_images(row):
     return saved(row, x=1000 + uniform(N, 8, 8).cumsum(axis=1).cumsum(axis=2))
 
 
-RESAMPLING = {"model": {**MIXTURE["model"], "options": {"resample": True}}}
+PASSING_ON = {"model": {**MIXTURE["model"], "sender": "pass-on"}}
 SOURCES = [
     (integers, [{"x": -32_000}], TESTED),
     (arrays, [*VECTORS, {"x": [np.nan, 9, 9, 9]}], TESTED),
@@ -176,7 +176,7 @@ SOURCES = [
 @pytest.mark.exhaustive_after(7)
 @pytest.mark.parametrize(("source", "rows", "settings"), SOURCES, ids=by_name)
 def test_a_replaced_row_changes_no_message_of_a_mixture(answers, source, rows, settings):
-    require_covered(answers, source, rows, RESAMPLING | RECIPE | settings)
+    require_covered(answers, source, rows, PASSING_ON | RECIPE | settings)
 
 
 @pytest.mark.slow
@@ -210,7 +210,7 @@ def test_naive_bayes_refuses_counts():
     ],
     ids=by_name,
 )
-@pytest.mark.parametrize("model", [RESAMPLING, BAYES | ALL_ROWS], ids=["mixture", "naive-bayes"])
+@pytest.mark.parametrize("model", [PASSING_ON, BAYES | ALL_ROWS], ids=["mixture", "naive-bayes"])
 def test_an_extreme_value_changes_no_message_of_a_source_with_a_caveat(answers, source, row, settings, caveat, model):
     before = played(source({}), model | RECIPE | settings)
     assert answers.recorded

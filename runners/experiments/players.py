@@ -282,6 +282,11 @@ def _black_box_specs(
         data = list(pooled_rows(spaces, data))
     entries = names_in(experiment, players).by_player(experiment.model.players, "model.players")
     budgets = budgets_of(experiment, players) if with_budget else {}
+    bounds = {}
+    for k, model in zip(parts, factories, strict=True):
+        player = players[k]
+        with naming_player(player, PrivacyError):  # This builds the model.
+            bounds[k] = _bounds(experiment, entries.get(player, {}), budgets.get(player), datasets[k], model)
     return {
         players[k]: PlayerSpec(
             model=model,
@@ -291,7 +296,7 @@ def _black_box_specs(
             class_shares=share,
             label=part.dataset.label,
             target=part.dataset.target,
-            bounds=_bounds(experiment, entries.get(players[k], {}), budgets.get(players[k]), datasets[k], model),
+            bounds=bounds[k],
             columns=part.shard.columns,
             encoders=part.dataset.encoders,
             owner=part.shard.owner,

@@ -152,6 +152,8 @@ PROBES = {
     "model.kind": ("naive-bayes", *BOX),
     "model.family": ("gaussian-diagonal",),
     "model.players": ("{0: {kind: naive-bayes}}", *BOX),
+    "model.release": ("protected", *BOX),
+    "model.sender": ("pass-on", *BOX),
     "model.publish": ("[x]", *BOX),
     "model.personal.kind": ("conditional-gaussian", *BOX),
     "model.personal.options": ("{smoothing: 9}", *PERSONAL),

@@ -126,15 +126,11 @@ def test_an_infinite_epsilon_changes_nothing():
 
 
 @pytest.mark.parametrize("kind", ["gaussian-mixture", "kernel-density", "empirical", "table"])
-def test_models_that_cannot_learn_with_a_budget_are_refused(kind):
+def test_models_that_cannot_spend_a_budget_learn_from_a_release(kind):
     over = "label" if kind == "table" else "x"
     settings = [f"model.kind={kind}", f"model.options={{variables: [{over}]}}", "data.options={}"]
-    build_game(experiment(*settings))
-    expected = (
-        f"player 0: model kind '{kind}' cannot learn with a privacy budget, expected an exponential family, .*hvae"
-    )
-    with pytest.raises(PrivacyError, match=expected):
-        build_game(experiment("privacy={epsilon: 3, secret: false}", *settings))
+    assert not build_game(experiment(*settings)).specs[0].is_measured
+    assert build_game(experiment("privacy={epsilon: 3, secret: false}", *settings)).specs[0].is_measured
 
 
 @pytest.mark.slow

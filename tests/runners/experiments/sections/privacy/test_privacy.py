@@ -123,7 +123,8 @@ play: {moves: 2}
     assert f"data.{key} trains players on the rows of other players" in " ".join(result.output.split())
 
 
-def test_a_black_box_that_does_not_account_is_refused_by_name() -> None:
+@pytest.mark.slow
+def test_a_black_box_that_does_not_account_spends_the_budget_on_a_release() -> None:
     Path("small.yaml").write_text(
         """\
 name: small
@@ -134,9 +135,8 @@ play: {moves: 2}
 """
     )
     result = run("--set", PRIVATE, "--out", "run")
-    assert result.exit_code == 2
-    expected = "player 0: model kind 'gaussian-mixture' cannot learn with a privacy budget, expected an exponential"
-    assert expected in " ".join(result.output.split())
+    assert result.exit_code == 0
+    assert json.loads(Path("run/summary.json").read_text())["privacy"]["exhausted"] == 3
 
 
 def test_all_engines_play_the_same_releases() -> None:

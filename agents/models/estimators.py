@@ -130,6 +130,8 @@ class EstimatorModel(_Refitted):
     Refitting is exact and needs no pickle.
     """
 
+    model_tags = ModelTags(anew=True)
+
     def __init__(self, estimator: Any, space: Space, *, rows: int = 1000) -> None:
         require_real(space, "a scikit-learn density")
         super().__init__(space, rows)

@@ -11,7 +11,7 @@ from scipy.stats import binomtest, norm
 from threadpoolctl import threadpool_info, threadpool_limits
 
 from nashgossip.agents import EmpiricalModel
-from nashgossip.games import Bernoulli, PlayerSpec, Privacy
+from nashgossip.games import Bernoulli, ModelTags, PlayerSpec, Privacy
 from nashgossip.games.privacy import noise_multiplier, released_mean
 from nashgossip.runners import Audit, build_game, load_experiment, rounds
 from nashgossip.runners.audits.audit import audit_batches
@@ -50,12 +50,17 @@ def test_the_bound_is_reached_by_rows_that_are_opposite() -> None:
     assert np.mean(told) > norm.cdf(1 / (sigma * np.sqrt(2))) + 4 * error
 
 
+class TakesSteps(EmpiricalModel):
+    model_tags = ModelTags(privacy="steps")
+
+
 def test_who_has_no_budget_or_a_network_has_no_bound() -> None:
     rows = FAMILY.space.batch({"x": np.ones((9, 16), np.uint8)})
     assert auc_bound(PlayerSpec(family=FAMILY, data=rows)) is None
     assert auc_bound(PlayerSpec(family=FAMILY, data=rows, privacy=Privacy(float("inf")))) is None
-    network = PlayerSpec(model=lambda: EmpiricalModel(FAMILY.space), data=rows, privacy=Privacy(1.0, seed=0))
-    assert auc_bound(network) is None
+    released = PlayerSpec(model=lambda: EmpiricalModel(FAMILY.space), data=rows, privacy=Privacy(1.0, seed=0))
+    assert auc_bound(released) == auc_bound(PlayerSpec(family=FAMILY, data=rows, privacy=released.privacy))
+    assert auc_bound(replace(released, model=lambda: TakesSteps(FAMILY.space))) is None
 
 
 def audited(*settings: str) -> Audit:

@@ -165,10 +165,7 @@ def test_a_run_without_rows_says_so_and_other_data_has_no_report(equal):
 
 def test_a_budget_is_said_not_to_cover_the_report():
     game, fresh, _ = hospitals(held=0)
-    model = partial(TreeModel, game.space(0), privacy=Privacy(1.0, seed=0))
-    private = Game(
-        game.graph, {k: replace(s, model=model, privacy=Privacy(1.0, seed=0)) for k, s in game.specs.items()}
-    )
+    private = Game(game.graph, {k: replace(s, privacy=Privacy(1.0, seed=0)) for k, s in game.specs.items()})
     note = "These metrics are computed from private rows without noise, and ε does not cover them."
     assert note in table_quality(private, fresh).notes
     assert note not in table_quality(game, fresh).notes

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import blueprints
-from nashgossip.games import Game, Gossip, ModelTags, PlayerSpec, Space, Variable
+from nashgossip.games import Game, Gossip, PlayerSpec, Space, Variable
 from nashgossip.games.embedding.choice import feature_map_of
 from nashgossip.games.specs.lean import without_rows
 from nashgossip.runners import play
@@ -19,8 +19,6 @@ SPACE = Space((Variable("x", "real", (2,)),))
 
 class Mixer:
     """Samples its training mixture exactly, unless it is given a fault."""
-
-    model_tags = ModelTags(release="public")
 
     def __init__(self, space=SPACE, *, deaf=False, variance=1.0):
         self.space, self.deaf, self.variance = space, deaf, variance
@@ -50,7 +48,8 @@ def game_of(model=Mixer, graph=None, *, apart=3.0, samples=400, **settings):
     rng = np.random.default_rng(0)
     graph = attach_alpha(graph or nx.cycle_graph(6), 0.2)
     data = {i: rng.normal(apart * i, 1, (200, 2)) for i in graph}
-    return Game(graph, {i: PlayerSpec(model=model, data=data[i], samples=samples, **settings) for i in graph})
+    settings = {"samples": samples, "release": "public", **settings}  # A `Mixer` copies its rows.
+    return Game(graph, {i: PlayerSpec(model=model, data=data[i], **settings) for i in graph})
 
 
 def with_player(game, player, **changes):

@@ -88,7 +88,7 @@ def first_message(private: pd.DataFrame, *, classes: bool, model: str = "default
     )
     game = Game(attach_alpha(nx.complete_graph(2), 0.5), dict.fromkeys(range(2), sender))
     (sent,) = blueprints(game, seed)[0].build().open().messages.values()
-    message = data.table(sent.batch).reindex(columns=private.columns)
+    message = data.table(sent.content).reindex(columns=private.columns)
     return message.astype(dict.fromkeys(private.select_dtypes("number"), float))
 
 

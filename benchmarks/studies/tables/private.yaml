@@ -3,7 +3,7 @@
 name: private
 description: Synthetic tables under a privacy budget, by the rules that their schema declares.
 experiment: one-player.yaml
-set: {model.release: budget, privacy.secret: false, privacy.epsilon: 1, privacy.delta: 1.0e-5}
+set: {privacy.secret: false, privacy.epsilon: 1, privacy.delta: 1.0e-5}
 variants:
   table:
     adult: {}

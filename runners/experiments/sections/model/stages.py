@@ -41,13 +41,8 @@ def review_stages(experiment: Experiment, game: Game) -> dict[str, str | None]:
 def _unused_release(game: Game, specs: _Specs) -> str | None:
     """Returns why the players that share one key `release` do not get its value, with the remedy."""
     release = next(iter(specs.values())).release
-    learners = {player: spec for player, spec in specs.items() if not spec.commons}
-    if not learners and release != "public":
+    if release != "public" and all(spec.commons for spec in specs.values()):
         return "a pool in `commons` sends its real rows; take it out of `commons`"
-    if release == "budget":  # The game refuses it for a player without one.
-        return None
-    if learners and all(spec.private is not None for spec in learners.values()):
-        return "a privacy budget always decides what a generator learns from; set privacy.epsilon=.inf"
     plan = plan_of(game)
     if release == "protected" and plan is not None and plan.network is not None and not plan.settings.forwards:
         return (

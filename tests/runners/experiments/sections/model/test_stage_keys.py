@@ -56,6 +56,7 @@ def stages(experiment):
             [("public", "pass-on"), ("protected", "generate"), DEFAULT],
         ),
         ({"model.release": "public", "model.players.a.release": None}, [DEFAULT, *[("public", "pass-on")] * 2]),
+        ({**BUDGET, "model.release": "public"}, [("budget", "generate")] * 3),
         ({"model.players.a.kind": "naive-bayes"}, [("real", "generate"), DEFAULT, DEFAULT]),
         ({"model.players.a.kind": "trees"}, [("protected", "generate"), DEFAULT, DEFAULT]),
         (
@@ -81,7 +82,6 @@ def test_sites_get_their_stages_also_from_the_completed_experiment(settings, exp
         ({"model.family": "product", "model.sender": "pass-on"}, "sender.*model.family"),
         ({"commons": ["a"], "model.players.a.release": "protected"}, "model.players.a.release has no effect"),
         ({"model.sender": "pass-on", "gossip.sampling": "stratified"}, "gossip.sampling has no effect"),
-        ({**BUDGET, "model.release": "public"}, "model.release has no effect"),
         (
             {"model.personal.kind": "same", "play.exchange": "relay", "model.players.b.sender": "pass-on"},
             "model.players.b.sender has no effect",

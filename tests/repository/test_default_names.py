@@ -11,7 +11,7 @@ OWNERS = {
     "runners/experiments/default_models.py",  # chooses the defaults
     "runners/experiments/sections/model/kinds.py",  # registers all kinds
     "runners/experiments/sections/model/keys.py",  # documents all kinds
-    "runners/experiments/sections/model/release.py",  # chooses the private release
+    "agents/parts.py",  # lets the rows that are passed on keep the rules of a table
     "runners/storage/formats.py",  # converts the runs whose generators had no protection
 }
 
@@ -19,5 +19,6 @@ OWNERS = {
 def test_only_the_owners_of_a_decision_name_a_default_generator():
     files = [file for layer in ("topology", "games", "agents", "runners") for file in (ROOT / layer).rglob("*.py")]
     naming = {file.relative_to(ROOT).as_posix() for file in files if NAMES.search(file.read_text())}
-    outside = {name for name in naming if not name.startswith("agents/models/")}
+    # The releases are built from parts of the default generators.
+    outside = {name for name in naming if not name.startswith(("agents/models/", "agents/releases/"))}
     assert outside == OWNERS

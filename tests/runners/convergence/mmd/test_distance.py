@@ -48,7 +48,8 @@ def game_of(model=Mixer, graph=None, *, apart=3.0, samples=400, **settings):
     rng = np.random.default_rng(0)
     graph = attach_alpha(graph or nx.cycle_graph(6), 0.2)
     data = {i: rng.normal(apart * i, 1, (200, 2)) for i in graph}
-    return Game(graph, {i: PlayerSpec(model=model, data=data[i], samples=samples, **settings) for i in graph})
+    settings = {"samples": samples, "release": "public", **settings}  # A `Mixer` copies its rows.
+    return Game(graph, {i: PlayerSpec(model=model, data=data[i], **settings) for i in graph})
 
 
 def with_player(game, player, **changes):

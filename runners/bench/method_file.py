@@ -23,7 +23,7 @@ from .task import LoadedTask
 _ALLOWED = (
     *("alpha.rule", "alpha.scheme", "alpha.self_weight", "defence", "gossip", "model.kind", "model.options"),
     *("model.personal.kind", "model.personal.options.rate", "model.personal.options.steps", "model.smoothing"),
-    *("model.step", "play.moves", "play.samples", "privacy", "verifier"),
+    *("model.release", "model.sender", "model.step", "play.moves", "play.samples", "privacy", "verifier"),
 )
 """The keys that a method may set, with their subkeys."""
 

@@ -89,6 +89,7 @@ def derive_settings(experiment: Experiment, graph: Any, specs: _Specs) -> Derive
     derived = _with_options(derived, experiment, specs, recommended.options)
     if recommended.passes_on and _may_pass_on(experiment):
         derived = derived.with_values("model", sender="pass-on")
+    if derived.within("model").get("sender", experiment.model.sender) == "pass-on":
         for player, entry in own.items():
             if "sender" not in entry:
                 exceptions[player] = exceptions.get(player, {}) | {"sender": "generate"}

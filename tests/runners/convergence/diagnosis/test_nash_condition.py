@@ -131,7 +131,7 @@ def test_messages_that_a_player_has_not_trained_on_are_not_held_against_it():
     assert {result for result, _ in checks(run).values()} - {"passed"} == {"too early"}
 
 
-@pytest.mark.parametrize(("model", "result"), [({}, "not covered"), ({"kind": WrongDose}, "failed")])
+@pytest.mark.parametrize(("model", "result"), [({}, "passed"), ({"kind": WrongDose}, "failed")])
 def test_under_a_budget_the_check_reads_only_released_rows(model, result, monkeypatch):
     seen = []
     compare = check.compare

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from functools import cached_property
-from typing import final
+from typing import TYPE_CHECKING, final
 
 import numpy as np
 
@@ -11,7 +11,9 @@ from ...games.messages.balanced import ClassWeights
 from ..models.protocol import Indices, Mask
 from ..models.sampling import classes_of
 from ..sender import Generated
-from .copies import CopyFinder
+
+if TYPE_CHECKING:
+    from .copies import CopyFinder
 
 WITHHELD = "withheld"
 """The count of the copies that a player has not sent. Like all counts, it reaches checkpoints and the driver."""
@@ -76,6 +78,8 @@ class Withholding:
 
     @cached_property
     def _finder(self) -> CopyFinder:
+        from .copies import CopyFinder  # Games of exponential families never load it.
+
         return CopyFinder(self._space, self._private, self._label)
 
     def _find(self, rows: Batch) -> Mask:

@@ -25,7 +25,7 @@ from ...experiments.files.loading import load_stored
 from ...experiments.sections.model.personal import personal_of, personal_sections
 from ...experiments.sections.player_names import node_named
 from ...storage.checkpoints import CheckpointStore
-from ...storage.formats.missing_fits import load_fitted
+from ...storage.formats import load_fitted
 from ...storage.model_files import index_entry, state_of, write_index
 from ...storage.stored import Stored
 from ..directory import PERSONAL_MODELS

@@ -30,8 +30,7 @@ from ...experiments.sections.data.players import model_entries
 from ...experiments.sections.model.devices import on_present_devices
 from ...experiments.sections.player_names import node_named
 from ...storage.checkpoints import CheckpointStore, stores_in
-from ...storage.formats import checkpoint_settings, may_have_other_sites
-from ...storage.formats.missing_fits import load_fitted
+from ...storage.formats import checkpoint_settings, load_fitted, may_have_other_sites
 from ...storage.model_files import index_entry, state_of, write_index
 from ...storage.paths import RunPath
 from ..directory import MODELS, RunDirectoryError

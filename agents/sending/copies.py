@@ -34,6 +34,9 @@ The wide margin applies if different people often have equal rows, which shows t
 
 _OFTEN = 0.05
 
+_NEARLY_ALL, _FEWEST_COMPARED, _MOST_REPEATED = 0.95, 20, 0.7
+"""Chance does not explain that this share of so many rows match, if at most that share of the private ones repeat."""
+
 _EXCESS = 1.5
 """The factor by which the share of matching rows must exceed the largest share that chance explains."""
 
@@ -120,6 +123,9 @@ class _Index:
         Each private row that a few other people have too would be such a match if it were left out (Good, 1953).
         """
         repeated = np.count_nonzero((self._owners > 1) & (self._owners <= FEWEST_ROWS))
+        is_mostly_unique = repeated <= _MOST_REPEATED * len(self._owners)
+        if is_mostly_unique and len(is_match) >= _FEWEST_COMPARED and is_match.mean() >= _NEARLY_ALL:
+            return True  # Few private rows leave the bound below too loose.
         largest_share = (repeated + 3 * math.sqrt(2 * repeated) + 3) / len(self._owners)
         expected = _EXCESS * largest_share * len(is_match)
         return bool(is_match.sum() > expected + 3 * math.sqrt(expected))

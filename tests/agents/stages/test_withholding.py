@@ -82,10 +82,21 @@ def test_an_image_is_a_copy_even_beside_other_values():
 @pytest.mark.parametrize("repeats", [1, 6], ids=["few columns", "dependent columns"])
 def test_rows_that_occur_by_chance_are_sent(repeats):
     rng = np.random.default_rng(0)
-    answers = np.tile(rng.integers(2, size=(200, 7)), (1, repeats))
+    answers = np.tile(rng.integers(2, size=(400, 7)), (1, repeats))
     space = Space(tuple(Variable(f"q{k}", "binary") for k in range(answers.shape[1])))
-    private = space.batch(dict(zip(space.names, answers.T, strict=True)))
-    assert first_message(private)[0] == private
+    private, others = space.batch(dict(zip(space.names, answers.T, strict=True))).cut(2)
+    assert first_message(private, others)[0] == others
+
+
+@pytest.mark.parametrize("people", [20, 40, 100])
+def test_a_narrow_table_is_not_sent_whole(people):
+    rng = np.random.default_rng(0)
+    space = Space((Variable("age", "count"), Variable("sex", "binary")))
+    private, others = (
+        space.batch({"age": rng.integers(18, 90, n), "sex": rng.integers(2, size=n)}) for n in (people, 200)
+    )
+    assert first_message(private, private.select(rng.integers(people, size=200)))[0] is None
+    assert first_message(private, others)[0] == others
 
 
 def test_a_table_row_is_a_copy_if_it_reads_the_same():

@@ -17,7 +17,7 @@ asks for it, so a process loads only what its players use.
 
 from collections.abc import Callable, Hashable
 from functools import partial
-from typing import Any, Protocol, cast
+from typing import TYPE_CHECKING, Any, Protocol, cast
 
 from ..games import Game, GameError, PlayerSpec
 from ..games.adversaries import Flooder
@@ -34,10 +34,12 @@ from .models.protocol import GenerativeModel, State, accountant_of
 from .models.seeding import is_built_in, seed_of, seeded_result
 from .plugins import Plugin
 from .releases.stage import Measurement, Release
-from .sending.passing_on import PassingOn
-from .sending.withholding import Withholding
 from .streams import PURPOSES, stream
 from .weighting.rules import Weighting
+
+if TYPE_CHECKING:
+    from .sending.passing_on import PassingOn
+    from .sending.withholding import Withholding
 
 
 class Part(Protocol):
@@ -124,6 +126,7 @@ def passing_on_of(player: Participant) -> PassingOn | None:
     from .models.trees.table import Table
     from .releases.choice import modality_of
     from .releases.generated import generated_rows
+    from .sending.passing_on import PassingOn
 
     own_share = player.release
     if not own_share.replaces_rows:
@@ -149,6 +152,8 @@ def withholding_of(player: Participant) -> Withholding | None:
         return None
     if spec.release_kind in ("public", "budget"):
         return None
+    from .sending.withholding import Withholding
+
     label = getattr(model, "label", None)
     return Withholding(model.space, player.data, label if isinstance(label, str) else spec.label, player.mailbox.count)
 

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import cached_property, partial
-from typing import Any, final
+from typing import TYPE_CHECKING, Any, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -18,7 +18,9 @@ from ...topology._support.values.mappings import by_key
 from ..deferred_calls import when_done
 from ..models.protocol import GenerativeModel, ModelError, State, limited_threads
 from ..sender import Generated
-from ..sending.pool import Pool
+
+if TYPE_CHECKING:
+    from ..sending.pool import Pool
 
 _SMALL_BYTES = 2**14
 """The largest size of a message whose features cost less than the NumPy calls that compute them alone."""

@@ -8,7 +8,7 @@ from abc import ABC, abstractmethod
 from collections import Counter, deque
 from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
-from typing import Any, ClassVar, Protocol
+from typing import TYPE_CHECKING, Any, ClassVar, Protocol
 
 from ...games import Batch, PlayerSpec, Space
 from ...games.exchange.context import Vector
@@ -21,11 +21,13 @@ from ..messages import Message
 from ..models.protocol import Accountant, GenerativeModel, Source, State, limited_threads
 from ..releases.stage import Release
 from ..sender import Move, Speaker
-from ..sending.passing_on import PassingOn
-from ..sending.withholding import Withholding
 from ..streams import PlayerStreams
 from ..weighting.rules import Weighting, Weights
 from .embedder import Embedder
+
+if TYPE_CHECKING:
+    from ..sending.passing_on import PassingOn
+    from ..sending.withholding import Withholding
 
 type ReceivedRows = Mapping[Hashable, Sequence[Received]]
 """The messages of each sender that hold rows to train on, newest first."""

@@ -17,12 +17,6 @@ from ..sender import Generated
 from .pool import Pool
 from .withholding import Withholding
 
-PASSED_ON = "passed_on"
-"""The count of a player's moves whose mixture could be passed on. Like all counts, it reaches the driver."""
-
-NOT_PASSED_ON = "not_passed_on"
-"""The count of its moves whose mixture could not be passed on, so that their messages were generated."""
-
 _FITTED_ROWS, _FITTED_PER_OWN = 4000, 8
 """A postponed fit takes this many received rows, or this many for each own row if that is more."""
 
@@ -89,8 +83,11 @@ class PassingOn:
         self.pool: Pool | None = None
         self.is_pending = False
 
-    def take(self, mixture: Mixture, move: int) -> bool:
-        """Makes a mixture the source of the next messages, and returns whether it can be one."""
+    def take(self, sources: Sequence[Source], move: int, *, streamed_in: int | None, seed: int) -> bool:
+        """Makes the sources of a `Mixture` those of the next messages, and returns whether they can be passed on."""
+        private = [source for source in sources if source.own]
+        received = [source for source in sources if not source.own]
+        mixture = Mixture(private, received, streamed_in, seed)
         pool = self._pool_of(mixture)
         if pool is None:
             self.fit(move)  # The next fit may impute with this one, so it must not depend on who has used the model.

@@ -11,15 +11,10 @@ from ...games.messages.balanced import ClassWeights
 from ..models.protocol import Indices, Mask
 from ..models.sampling import classes_of
 from ..sender import Generated
+from .counts import SILENCED, WITHHELD
 
 if TYPE_CHECKING:
     from .copies import CopyFinder
-
-WITHHELD = "withheld"
-"""The count of the copies that a player has not sent. Like all counts, it reaches checkpoints and the driver."""
-
-SILENCED = "silenced"
-"""The count of its messages that were not sent, because all their rows were copies."""
 
 _REMEDY = "set model.release=protected, or model.release=public if the rows may be sent"
 

@@ -5,8 +5,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from ...agents.releases.choice import modality_of
-from ...agents.sending.passing_on import NOT_PASSED_ON, PASSED_ON
-from ...agents.sending.withholding import SILENCED, WITHHELD
+from ...agents.sending.counts import NOT_PASSED_ON, PASSED_ON, SILENCED, WITHHELD
 from ...games import PlayerSpec
 from ...games.variables.variable import holds_integers
 from ...topology._support.phrases import counted

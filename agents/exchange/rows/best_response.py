@@ -16,7 +16,7 @@ from ...mailbox import Mailbox, Received
 from ...messages import Message
 from ...models.protocol import ModelError, Source, State, contributing
 from ...sender import Generate, Generated, Move, Speaker
-from ...sending.withholding import WITHHELD
+from ...sending.counts import WITHHELD
 from ...streams import stream
 from ..interface import Exchanger, Participant, ReceivedRows
 from .functions import MessageFunction

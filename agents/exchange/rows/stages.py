@@ -21,7 +21,7 @@ from ...mailbox import Mailbox
 from ...models.protocol import ModelError, Request, Source, TooFewRowsError, kind_of
 from ...models.seeding import draw_seed
 from ...sender import Generated
-from ...sending.passing_on import NOT_PASSED_ON, PASSED_ON, Mixture
+from ...sending.counts import NOT_PASSED_ON, PASSED_ON
 from ..interface import Participant
 
 SKIPPED_FITS = "skipped_fits"
@@ -44,9 +44,7 @@ def train(player: Participant, number: int, mixture: list[Source], *, streamed_i
         return False
     rng = player.streams["learn"]
     if (sender := player.passing_on) is not None:
-        private = [source for source in mixture if source.own]
-        received = [source for source in mixture if not source.own]
-        if sender.take(Mixture(private, received, streamed_in, draw_seed(rng)), number):
+        if sender.take(mixture, number, streamed_in=streamed_in, seed=draw_seed(rng)):
             mailbox.count(PASSED_ON)
         if sender.is_pending:
             if SKIPPED_FITS in mailbox.counts:

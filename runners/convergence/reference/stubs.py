@@ -64,6 +64,7 @@ def _with_real_messages(stub: PlayerSpec, spec: PlayerSpec, samples: int) -> Pla
         family,  # Without it, the engine would compute embeddings of the model.
         model=partial(_StubModel, family, rows),
         data=rows if spec.rows else None,
+        release="public",  # The messages are the rows, which would otherwise be withheld as copies.
         smoothing=1.0,  # Few rows alone may lie on the boundary of the family.
         start=spec.start,
         samples=samples,

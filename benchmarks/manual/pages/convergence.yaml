@@ -20,6 +20,15 @@ tables:
       | VAE | 0.2 | {equilibrium_error_rms("vae", 0.2):.3±} | {mmd_predicted("vae", 0.2):.3} | {sum(trials.outcome("vae", 0.2) == "converged"):.0} | {100 * accuracy_mean("vae", 0.2):.1±} | {membership_auc("vae", 0.2):.2} |
       | GAN | 0.8 | {equilibrium_error_rms("gan", 0.8):.3±} | {mmd_predicted("gan", 0.8):.3} | {sum(trials.outcome("gan", 0.8) == "converged"):.0} | {100 * accuracy_mean("gan", 0.8):.1±} | {membership_auc("gan", 0.8):.2} |
       | GAN | 0.2 | {equilibrium_error_rms("gan", 0.2):.3±} | {mmd_predicted("gan", 0.2):.3} | {sum(trials.outcome("gan", 0.2) == "converged"):.0} | {100 * accuracy_mean("gan", 0.2):.1±} | {membership_auc("gan", 0.2):.2} |
+  senders:
+    record: convergence-senders
+    text: |
+      | models | sender | distance | predicted | accuracy | leak |
+      |---|---|---|---|---|---|
+      | VAE | `generate` | {equilibrium_error_rms("vae", "generate"):.3±} | {mmd_predicted("vae", "generate"):.3} | {100 * accuracy_mean("vae", "generate"):.1±} | {membership_auc("vae", "generate"):.2} |
+      | VAE | `pass-on` | {equilibrium_error_rms("vae", "pass-on"):.3±} | {mmd_predicted("vae", "pass-on"):.3} | {100 * accuracy_mean("vae", "pass-on"):.1±} | {membership_auc("vae", "pass-on"):.2} |
+      | GAN | `generate` | {equilibrium_error_rms("gan", "generate"):.3±} | {mmd_predicted("gan", "generate"):.3} | {100 * accuracy_mean("gan", "generate"):.1±} | {membership_auc("gan", "generate"):.2} |
+      | GAN | `pass-on` | {equilibrium_error_rms("gan", "pass-on"):.3±} | {mmd_predicted("gan", "pass-on"):.3} | {100 * accuracy_mean("gan", "pass-on"):.1±} | {membership_auc("gan", "pass-on"):.2} |
   forecasts:
     text: |
       | result | letters | power plant | images |
@@ -46,4 +55,4 @@ figures:
     - 'failed {sum(trials.failed_players("x")) + sum(trials.failed_players("y")) + sum(trials.failed_players("c3")) + sum(trials.failed_players("code")):.0}'
   nash-honest:
     - '{sum(trials.accused()):.0} accused'
-constants: 30 15 0.2 0.8
+constants: 30 15 0.2 0.3 0.8

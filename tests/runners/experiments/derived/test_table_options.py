@@ -98,11 +98,14 @@ def test_no_option_is_derived_from_rows_under_a_privacy_budget(tmp_path):
 
 
 @pytest.mark.slow
-def test_defaults_reach_the_bayes_accuracy_and_the_fitted_prior_does_not(tmp_path):
+def test_defaults_reach_the_bayes_accuracy_and_the_fitted_prior_is_worse(tmp_path):
     def accuracy(name, *settings):
         plan = experiment(tmp_path, HALVES, "data.test_share=0.75", *settings)
         return run_experiment(plan, out=tmp_path / name).summary["accuracy"]["mean"]
 
     best = norm.cdf(SEPARATION / 2)
     error = np.sqrt(best * (1 - best) / (0.75 * ROWS))
-    assert accuracy("derived") > best - 2 * error > accuracy("fitted", "model.options.prior=fitted")
+    derived = accuracy("derived")
+    assert derived > best - 2 * error
+    # Both runs have the same test rows, so their difference varies less than either score.
+    assert accuracy("fitted", "model.options.prior=fitted") < derived - error

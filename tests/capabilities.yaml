@@ -77,6 +77,7 @@ conditional generation: runners/runs/trained/test_conditions.py::test_rows_have_
 # Privacy
 the option --epsilon: runners/cli/test_epsilon.py::test_a_default_private_run_on_arrays_learns_and_does_not_diverge
 private tables: agents/releases/tables/test_adaptive_tables.py::test_release_costs_at_most_the_budget_and_depends_only_on_the_noisy_answers
+releases and senders on all engines: agents/stages/test_contract.py::test_all_engines_end_with_the_same_generators[fit]
 private arrays: agents/releases/arrays/test_privacy_cost.py::test_adaptive_release_costs_at_most_the_budget_and_depends_only_on_the_noisy_answers
 private predictors: agents/models/ensemble/test_stacking.py::test_checkpoint_restores_the_predictions
 no unprotected step from file to message: runners/experiments/sections/privacy/fixed_noise/test_without_ranges.py::test_a_replaced_row_changes_no_message_without_declared_bounds
@@ -114,8 +115,6 @@ the site: manual/test_site.py::test_links_to_examples_lead_to_the_gallery
 records of format 9: releases/test_stored.py::test_every_record_is_read_and_nothing_is_written[0.9.0]
 records of the oldest release: releases/test_stored.py::test_every_record_is_read_and_nothing_is_written[0e8a37a]
 checkpoints of the newest release: releases/test_resuming.py::test_a_killed_run_resumes[0.11.0-killed-virtual]
-checkpoints of the oldest release: releases/test_outdated.py::test_no_run_is_resumed_or_extended[0e8a37a]
-checkpoints of format 10: releases/test_outdated.py::test_no_run_is_resumed_or_extended[0.10.0]
 models of the newest release: releases/test_resuming.py::test_a_killed_run_resumes[0.11.0-killed-tables]
 outputs of the oldest release: releases/test_outputs.py::test_stored_folders_give_their_recorded_outputs[0e8a37a/runs]
 outputs of the newest release: releases/test_outputs.py::test_stored_folders_give_their_recorded_outputs[0.11.0/own]
@@ -125,7 +124,6 @@ killed runs of the newest release: releases/test_published.py::test_programs_and
 privacy noise of the newest release: releases/test_resuming.py::test_a_finished_run_plays_on[0.11.0-private]
 a module of the newest release: releases/test_own_games.py::test_a_module_keeps_what_it_has_learned[0.11.0]
 a study of the newest release: releases/test_stored.py::test_a_study_goes_on[0.11.0]
-a study of the oldest release: releases/test_stored.py::test_a_study_goes_on[0e8a37a]
 Ray checkpoints of the newest release: releases/test_stored.py::test_players_on_ray_go_on_from_their_own_checkpoints[0.11.0-killed-ray-rounds]
 experiments of the last release: releases/test_programs.py::test_built_in_experiments_are_read_and_keep_their_names
 

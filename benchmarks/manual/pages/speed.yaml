@@ -43,7 +43,7 @@ figures:
     - 'converged {sum(trials.outcome() == "converged"):.0}, failures {sum(trials.failure_reported()):.0}, disagreements {sum(trials.disagreement_reported()):.0}'
 timings:
   python -m benchmarks.timing.many_players: 45 2.3 286 5.4 0.2
-  python -m benchmarks.timing.peers --players 1000 --rounds 100: 0.37 0.54 0.55
+  python -m benchmarks.timing.peers --players 1000 --rounds 100: 0.46 0.77 0.76
   python -m benchmarks.timing.modules one-core: 1.04
   python -m benchmarks.timing.peers --flower flower/bin/python: 4 0.6 13 1.8 49 2.2
   python benchmarks/timing/foundation.py: 0.24 0.20

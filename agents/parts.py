@@ -143,8 +143,8 @@ def passing_on_of(player: Participant) -> PassingOn | None:
 def withholding_of(player: Participant) -> Withholding | None:
     """Returns the part that keeps copies of private rows out of the messages, or None if there may be copies.
 
-    Under a budget, no message may depend on a further look at the private rows. An exponential family keeps its exact
-    distribution, which theory predicts.
+    Under a budget, no message may depend on a further access to the private rows. An exponential family keeps its
+    exact distribution, which theory predicts.
     """
     spec = player.spec
     model = player.model_as_is

@@ -101,7 +101,7 @@ class PassingOn:
     ) -> Generated:
         """Draws rows from the pool. They are `balanced` over the classes only if the player's messages are.
 
-        Received rows are never withheld. Their sender could tell from their absence that they equal private ones.
+        Received rows are never withheld. Their absence would reveal to their sender that they equal private ones.
         """
         assert self.pool is not None
         pool = self.pool if balanced else replace(self.pool, is_balanced=False)

@@ -59,8 +59,8 @@ class Coding:
     bounds: Array
 
     @staticmethod
-    def fit(variable: Variable, batch: Batch, rng: np.random.Generator) -> tuple[Coding, Array]:
-        """Returns the coding for the private values of a variable, and their coordinates `[n, size]`."""
+    def fit(variable: Variable, batch: Batch, repeats: float, rng: np.random.Generator) -> tuple[Coding, Array]:
+        """Returns the coding of a variable, and the private coordinates `[n, size]`. A person has `repeats` rows."""
         from scipy.fft import dctn  # imported late, so that actors start without SciPy
 
         x = batch[variable.name].reshape(len(batch), variable.size).astype(np.float64, copy=False).clip(-1e100, 1e100)
@@ -94,7 +94,7 @@ class Coding:
                 x, bounds = tails.compressed(x), tails.compressed(bounds)
             spread = np.ones(variable.size)
             if not is_constant.all():
-                spread[~is_constant] = _noisy_spreads(x[:, ~is_constant], rng)
+                spread[~is_constant] = _noisy_spreads(x[:, ~is_constant], _SPREAD_EXPOSURE / repeats, rng)
         spread = np.where(spread > 0, spread, 1.0)
         scale = Scale(0.0, spread, np.empty(0), grid, whole, non_negative, tails)
         coding = Coding(variable, scale, axes, bounds / spread)
@@ -202,12 +202,12 @@ def _without_outliers(x: Array) -> tuple[Array, Tails | None]:
     return x.clip(median - fence, median + fence), tails
 
 
-def _noisy_spreads(x: Array, rng: np.random.Generator) -> Array:
+def _noisy_spreads(x: Array, exposure: float, rng: np.random.Generator) -> Array:
     """Returns the standard deviations of the columns, with noise on their logarithms."""
     squares = (x - x.mean(axis=0)) ** 2
     variances = squares.mean(axis=0, dtype=np.float64).clip(min=1e-200)
     logs = np.log(variances)
     squares /= variances
     influences = squares.var(axis=0)
-    differences = noisy_mean(logs - logs.mean(), influences, len(x), _SPREAD_EXPOSURE, rng)
+    differences = noisy_mean(logs - logs.mean(), influences, len(x), exposure, rng)
     return np.asarray(np.exp((logs.mean() + differences) / 2))

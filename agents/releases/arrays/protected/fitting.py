@@ -8,17 +8,17 @@ from typing import Any
 import numpy as np
 
 from .....games import Batch, Variable
-from .....games.variables.variable import FEWEST_ROWS
+from ....models.mixture.class_rows import MAX_CLUSTERS
 from ....models.mixture.clustering import partition
 from ....models.mixture.columns import Columns
 from ....models.mixture.component import Component
-from ....models.mixture.copies import fingerprints, identifying
 from ....models.mixture.mixture import ANY_CLASS, Mixture
 from ....models.mixture.residual import MOST_FACTORS, SharedResidual
 from ....models.numerics import factors_of
 from ....models.protocol import Array, Indices
 from .coding import Coding
 from .moments import Moments, NoisyMoments, outlying_parts, residuals_in
+from .people import Measured
 
 _MOST_COLUMNS = 2048
 """The number of columns of a vector whose correlations are measured."""
@@ -49,40 +49,37 @@ _NEGLIGIBLE = 1e-4
 
 
 def protected_mixture(
-    variables: Sequence[Variable], batch: Batch, labels: Indices, rows_per_cluster: int, max_clusters: int
-) -> Mixture | None:
-    """Returns a mixture of private rows that hides which rows they are, or None if they are too few.
-
-    The mixture lacks the classes that have fewer than five different rows. If all have, they get one distribution.
-
-    The noise is seeded by a digest of the rows. The same rows therefore always give the same mixture, so that neither
-    further moves nor further runs average the noise away, and nobody can compute it without all the rows.
+    variables: Sequence[Variable],
+    batch: Batch,
+    labels: Indices,
+    measured: Measured,
+    size: int,
+    rng: np.random.Generator,
+) -> Mixture:
+    """Returns a mixture of private rows that hides which rows they are. It has the classes of the `measured` rows.
 
     Arguments:
         variables: those of the batch's variables that are modelled.
         labels: the class of each row, `[n]`.
+        size: the usual number of rows in a cluster.
     """
-    used = _usable_rows(variables, batch, labels)
-    if len(used) < FEWEST_ROWS or not variables:
-        return None
-    rng = np.random.default_rng(np.frombuffer(batch.digest(), "<u4"))
     class_sizes = Counter(labels.tolist())
-    labels = labels[used]
-    classes, sizes = np.unique(labels, return_counts=True)
-    are_rare = sizes.max() < FEWEST_ROWS
-    groups = [np.arange(len(labels))] if are_rare else [np.flatnonzero(labels == c) for c in classes]
-    codings, parts = zip(*(Coding.fit(v, batch.select(used), rng) for v in variables), strict=True)
+    labels = labels[measured.rows]
+    classes = np.unique(labels).tolist()
+    repeats = measured.classes_of_person
+    codings, parts = zip(*(Coding.fit(v, batch.select(measured.rows), repeats, rng) for v in variables), strict=True)
     z = np.hstack(parts)
     del parts
-    size = min(rows_per_cluster, _UNLABELLED_CLUSTER) if ANY_CLASS in classes else rows_per_cluster
-    by_group = [_clusters(z, rows, size, max_clusters, rng) for rows in groups]
-    form = _Form(codings, z, [rows for clusters in by_group for rows in clusters], rng)
+    if ANY_CLASS in classes:
+        size = min(size, _UNLABELLED_CLUSTER)
+    by_class = [_clusters(z, np.flatnonzero(labels == label), size, rng) for label in classes]
+    form = _Form(codings, z, [rows for clusters in by_class for rows in clusters], repeats, rng)
 
     components = []
-    for rows, clusters in zip(groups, by_group, strict=True):
+    for label, clusters in zip(classes, by_class, strict=True):
+        rows_per_measured = class_sizes[label] / sum(map(len, clusters))
         for cluster, moments in zip(clusters, form.noisy.of_class(clusters), strict=True):
-            for label in np.unique(labels[rows]).tolist():
-                components.append(form.component(label, class_sizes[label] * len(cluster) / len(rows), moments))
+            components.append(form.component(label, rows_per_measured * len(cluster), moments))
     return Mixture(form.columns, tuple(components), known={}, shared=form.shared)
 
 
@@ -92,10 +89,11 @@ class _Form:
     Arguments:
         z: the coordinates of the rows, `[n, d]`, which are overwritten.
         clusters: the positions of the rows of each cluster.
+        repeats: see `NoisyMoments`.
     """
 
     def __init__(
-        self, codings: Sequence[Coding], z: Array, clusters: Sequence[Indices], rng: np.random.Generator
+        self, codings: Sequence[Coding], z: Array, clusters: Sequence[Indices], repeats: float, rng: np.random.Generator
     ) -> None:
         self._codings = codings
         sizes = np.array([coding.variable.size for coding in codings])
@@ -111,7 +109,7 @@ class _Form:
         correlated = np.flatnonzero(np.concatenate(is_correlated))
         scalars = np.flatnonzero(np.repeat(sizes == 1, sizes))
         targets = scalars if len(scalars) <= min(_MOST_TARGETS, len(sizes) - 1) else scalars[:0]
-        self.noisy = NoisyMoments(z, residuals, np.concatenate(rough), correlated, targets, rng)
+        self.noisy = NoisyMoments(z, residuals, np.concatenate(rough), correlated, targets, repeats, rng)
 
         self._centre = self._possible_mean(self.noisy.site)
         self._bounds = np.hstack([coding.bounds for coding in codings]) - self._centre
@@ -154,18 +152,7 @@ class _Form:
         return np.split(z, self._ends, axis=-1)
 
 
-def _usable_rows(variables: Sequence[Variable], batch: Batch, labels: Indices) -> Indices:
-    """Returns the positions of the rows that can hide. A rare class cannot, and a repeated long row would stand out."""
-    rows = np.arange(len(labels))
-    if large := identifying(variables):
-        keys = labels.astype(np.uint64) + sum(fingerprints(batch[v.name]) for v in large)
-        rows = np.sort(np.unique(keys, return_index=True)[1])
-    classes, sizes = np.unique(labels[rows], return_counts=True)
-    common = classes[sizes >= FEWEST_ROWS]
-    return np.asarray(rows[np.isin(labels[rows], common)] if len(common) else rows)
-
-
-def _clusters(z: Array, rows: Indices, size: int, most: int, rng: np.random.Generator) -> list[Indices]:
+def _clusters(z: Array, rows: Indices, size: int, rng: np.random.Generator) -> list[Indices]:
     """Divides the rows of a class into clusters, and returns the positions of each.
 
     Clusters cost noise. Those of about the given size must explain some variance, and smaller ones must be distinct.
@@ -173,7 +160,7 @@ def _clusters(z: Array, rows: Indices, size: int, most: int, rng: np.random.Gene
     centred: Any = (z[rows] - z[rows].mean(axis=0)).astype(np.float32, copy=False)
 
     def refined(clusters: list[Indices], count: int, fewest: float, allowed: float) -> list[Indices]:
-        finer = partition(centred, np.ones(len(rows)), min(count, most), fewest, rng)
+        finer = partition(centred, np.ones(len(rows)), min(count, MAX_CLUSTERS), fewest, rng)
         before, after = (np.sum(residuals_in(centred, one) ** 2) for one in (clusters, finer))
         return finer if after < allowed * before else clusters
 

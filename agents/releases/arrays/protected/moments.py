@@ -54,14 +54,23 @@ class NoisyMoments:
         rough: the rough variances of the residuals, `[d]`.
         correlated: the coordinates whose covariance is measured. The others are taken for independent.
         targets: those of them whose covariances with all others matter most, and get an exposure of their own.
+        repeats: the number of rows of a typical person, whose exposures add up.
 
     Attributes:
         site: the moments of all rows.
     """
 
     def __init__(
-        self, z: Array, residuals: Array, rough: Array, correlated: Indices, targets: Indices, rng: np.random.Generator
+        self,
+        z: Array,
+        residuals: Array,
+        rough: Array,
+        correlated: Indices,
+        targets: Indices,
+        repeats: float,
+        rng: np.random.Generator,
     ) -> None:
+        self._repeats = repeats
         self._rng = rng
         order = np.argsort(-rough, kind="stable")
         self._correlated = order[np.isin(order, correlated)]
@@ -71,11 +80,10 @@ class NoisyMoments:
         for target in np.flatnonzero(np.isin(self._correlated, targets)):
             others = np.arange(len(prior)) != target
             products = leading[:, others] * leading[:, [target]]
-            noisy = noisy_mean(
-                products.mean(axis=0), products.var(axis=0), len(z), min(_CLASS_MEAN, _TARGETS / len(targets)), rng
-            )
+            exposure = min(_CLASS_MEAN, _TARGETS / len(targets)) / repeats
+            noisy = noisy_mean(products.mean(axis=0), products.var(axis=0), len(z), exposure, rng)
             prior[target, others] = prior[others, target] = noisy
-        covariance = noisy_covariance(leading, prior, _COVARIANCE, rng)
+        covariance = noisy_covariance(leading, prior, _COVARIANCE / repeats, rng)
         variances, axes = np.linalg.eigh(covariance)
         self._variances, self._axes = variances[::-1].clip(min=0), axes[:, ::-1]
         self._z, self._residuals = self._rotated(z), self._rotated(residuals)
@@ -118,7 +126,7 @@ class NoisyMoments:
         if len(rows) < _FEWEST_FOR_COVARIANCE:
             return above._replace(mean=mean)
         residuals, own = self._residuals[rows], len(above.covariance)
-        covariance = noisy_covariance(residuals[:, :own], above.covariance, _COVARIANCE, self._rng)
+        covariance = noisy_covariance(residuals[:, :own], above.covariance, _COVARIANCE / self._repeats, self._rng)
         variances = (residuals**2).mean(axis=0)
         rest = variances[own:].sum() / max(self._pooled[own:].sum(), 1e-12)
         return Moments(mean, covariance, float(variances.sum()), float(rest))
@@ -126,7 +134,7 @@ class NoisyMoments:
     def _mean(self, rows: Indices, prior: Array, exposure: float) -> Array:
         z = self._z[rows]
         variances = (len(z) * z.var(axis=0) + _PRIOR_ROWS * self._pooled) / (len(z) - 1 + _PRIOR_ROWS)
-        return prior + noisy_mean(z.mean(axis=0) - prior, variances, len(z), exposure, self._rng)
+        return prior + noisy_mean(z.mean(axis=0) - prior, variances, len(z), exposure / self._repeats, self._rng)
 
 
 def residuals_in(z: Array, clusters: Sequence[Indices]) -> Array:

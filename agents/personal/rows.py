@@ -11,6 +11,7 @@ from ...games.checks.personal_scope import personal_variables
 from ...games.personal import Personal
 from ...games.space import with_groups
 from ...games.specs.classes import class_histogram
+from ...games.variables.variable import is_text
 from ..deferred_calls import flush
 from ..exchange.interface import Participant
 from ..models.encoding import Inputs
@@ -20,6 +21,8 @@ from ..models.sampling import class_weights, has_label_skew, rows_over
 from .building import PersonalModel, inputs_of
 from .image_check import misses_private_images
 
+_LONG_ROW = 32
+
 
 def with_own_rows(
     player: Participant, model: PersonalModel, sources: list[Source], rng: np.random.Generator
@@ -27,11 +30,22 @@ def with_own_rows(
     """Replaces the private rows by generated ones, or returns `sources` itself; see `Personal.own_rows`."""
     own_rows = cast("Personal", player.spec.personal).own_rows
     _, label = personal_variables(player.spec)
-    if own_rows == "auto" and _classifies_images(model) and has_label_skew(sources, str(label)):
+    is_misled = _classifies_images(model) or classifies_protected_arrays(player, model)
+    if own_rows == "auto" and is_misled and has_label_skew(sources, str(label)):
+        if classifies_protected_arrays(player, model) and player.exchanger.sends_rows:
+            return [s._replace(batch=with_groups(s.batch, None)) for s in player.release.applied(sources)]
         own_rows = "generated"
     if own_rows == "generated" and player.ready:
         return _with_generated_rows(sources, player, label if label in player.model.space.labels else None, rng)
     return sources
+
+
+def classifies_protected_arrays(player: Participant, model: PersonalModel) -> bool:
+    """Returns whether the default predictor gets protected stand-ins of long rows, which look unlike real ones."""
+    if not isinstance(model, Ensemble) or model.noisy or model.inputs.is_numeric:
+        return False
+    has_long_rows = any(variable.size >= _LONG_ROW and not is_text(variable) for variable in model.space)
+    return has_long_rows and player.spec.release_kind == "protected"
 
 
 def needs_private_rows(
@@ -40,13 +54,13 @@ def needs_private_rows(
     """Returns whether `auto` takes back its replacement of the private `sources`, given what was learned from it."""
     if cast("Personal", player.spec.personal).own_rows != "auto":
         return False
-    return misses_private_images(classify, cast("Inputs", inputs_of(model)), _restricted(model, sources))
+    return misses_private_images(classify, cast("Inputs", inputs_of(model)), restricted(model, sources))
 
 
 def prepared(player: Participant, model: PersonalModel, sources: Sequence[Source]) -> list[Source]:
     """Restricts the sources to the model's variables, applies the class weights, and scales the total weight to 1."""
     _, label = personal_variables(player.spec)
-    sources = _restricted(model, sources)
+    sources = restricted(model, sources)
     if equalises_classes(cast("Personal", player.spec.personal), model):
         sources = _with_equal_classes(sources, str(label))
     total = sum(source.weight for source in sources)
@@ -60,7 +74,8 @@ def equalises_classes(personal: Personal, model: PersonalModel) -> bool:
     return personal.class_weights == "equal" or (personal.class_weights == "auto" and _classifies_images(model))
 
 
-def _restricted(model: PersonalModel, sources: Sequence[Source]) -> list[Source]:
+def restricted(model: PersonalModel, sources: Sequence[Source]) -> list[Source]:
+    """Returns the sources over the variables of the model."""
     return [source._replace(batch=rows) for source in sources if (rows := rows_over(model.space, source.batch))]
 
 

@@ -30,7 +30,7 @@ from ..models.seeding import draw_seed, seeded_call
 from ..player import Player
 from ..streams import stream
 from .building import PersonalModel, inputs_of, personal_model_of
-from .rows import needs_private_rows, prepared, with_own_rows
+from .rows import classifies_protected_arrays, needs_private_rows, prepared, restricted, with_own_rows
 from .sources import learns_weights, validated_sources, weighted_sources
 
 if TYPE_CHECKING:
@@ -73,6 +73,9 @@ def train_personal(player: Player, *, alone: bool = False, played: object = None
         exact = own_sources(player.data, 1.0) if alone else weighted_sources(player, model)
         sources = exact if alone else with_own_rows(player, model, exact, rng)
         _fit(player, model, prepared(player, model, sources), new_model, rng)
+        if sources is not exact and classifies_protected_arrays(player, model):
+            private = restricted(model, own_sources(player.data, 1.0))
+            cast("Ensemble", model)._use_own_covariance(prepared(player, model, sources), private, rng)
         if sources is not exact and needs_private_rows(player, model, exact, partial(_classes, model)):
             sources = exact
             model = new_model()

@@ -24,6 +24,9 @@ _MOST_DIMENSIONS = 384
 
 _FEWEST_FREQUENCIES = 24
 
+_PROTECTED_FREQUENCIES = 128
+"""Above these, the errors of protected stand-ins exceed the differences between classes."""
+
 _EDGE, _EMPTY = 0.45, (0.15, 0.5)
 """A frequency counts as not sent if the ratio of received to private variance is below this part of its peak.
 
@@ -85,6 +88,7 @@ class Received(NamedTuple):
         origin, basis, unit: a row x has the coordinates `basis.transform(x − origin) / unit`. `basis` may be None.
         classes: the classes in these coordinates.
         shapes: their covariances, or None unless the rows are images. Other columns are too far from Gaussian.
+        own_share: the weight of the private rows in the covariance within the classes.
     """
 
     origin: Array
@@ -92,14 +96,22 @@ class Received(NamedTuple):
     unit: Array
     classes: _Classes
     shapes: Shapes | None
+    own_share: float = _OWN_COVARIANCE
 
     @staticmethod
-    def of(received: Rows, own: Rows, shape: tuple[int, ...]) -> Received:
-        """Summarises the received rows. Rows of the `shape` of images are compared in their lowest frequencies."""
+    def of_protected(stand_ins: Rows, own: Rows, shape: tuple[int, ...]) -> Received:
+        """Summarises protected stand-ins. Their covariances are coarse, so the private one weighs more."""
+        summary = Received.of(stand_ins, own, shape, _PROTECTED_FREQUENCIES)
+        coordinates = min(len(summary.unit), _MOST_DIMENSIONS)
+        return summary._replace(own_share=own.independent / (own.independent + coordinates))
+
+    @staticmethod
+    def of(received: Rows, own: Rows, shape: tuple[int, ...], frequencies: int = _MOST_DIMENSIONS) -> Received:
+        """Summarises the received rows. Rows of the `shape` of images are compared in their lowest `frequencies`."""
         origin = own.x.mean(axis=0, dtype=np.float64)
         classes = _classes(received.x - origin, received)
         if len(shape) > 1 and low_share(own.x[:200].astype(np.float64), shape).mean() > SMOOTH:
-            basis = _sent_frequencies(classes.residuals, own.x - origin, shape)
+            basis = _sent_frequencies(classes.residuals, own.x - origin, shape, frequencies)
             residuals = basis.transform(classes.residuals)
             shapes = Shapes.of([residuals[classes.members == c] / np.sqrt(s) for c, s in enumerate(classes.shares)])
             classes = classes._replace(means=basis.transform(classes.means), residuals=residuals)
@@ -117,7 +129,7 @@ class Received(NamedTuple):
         """
         z = own.x - self.origin
         z = (z if self.basis is None else self.basis.transform(z)) / self.unit
-        found = _discriminant(self.classes, z, own)
+        found = _discriminant(self.classes, z, own, self.own_share)
         labels = self.classes.labels
         if self.shapes is not None:
             part = _OWN_SHAPE / (1 + (found.noise / _SHAPE_NOISE) ** 2)
@@ -166,9 +178,9 @@ def _classes(x: Array, rows: Rows) -> _Classes:
     return _Classes(labels.astype(np.int64), means, residuals, members, shares)
 
 
-def _sent_frequencies(residuals: Array, own: Array, shape: tuple[int, ...]) -> Cosines:
+def _sent_frequencies(residuals: Array, own: Array, shape: tuple[int, ...], most: int) -> Cosines:
     """Returns the basis of the frequencies that the senders have released. They generate almost none above these."""
-    whole = Cosines(shape, min(_MOST_DIMENSIONS, own.shape[1]))
+    whole = Cosines(shape, min(most, own.shape[1]))
     step = max(len(residuals) // 1000, 1)
     sent = step * (whole.transform(residuals[::step]) ** 2).sum(axis=0)
     real = whole.transform(own[:1000]).var(axis=0)
@@ -181,7 +193,7 @@ def _sent_frequencies(residuals: Array, own: Array, shape: tuple[int, ...]) -> C
     return Cosines(shape, fewest + int(np.r_[0.0, evidence[fewest:].cumsum()].argmax()))
 
 
-def _discriminant(received: _Classes, z: Array, own: Rows) -> _Linear:
+def _discriminant(received: _Classes, z: Array, own: Rows, own_share: float) -> _Linear:
     """Returns the discriminant of the received classes, given the private rows z, `[n, k]`."""
     centre = z.mean(axis=0)
     z = z - centre
@@ -216,7 +228,7 @@ def _discriminant(received: _Classes, z: Array, own: Rows) -> _Linear:
     rest *= (_SIGNAL * prior_outside / (_SIGNAL * prior_outside + noise))[:, None]
 
     def mixed(own_part: Array | float, sent_part: Array | float) -> Array:
-        return np.asarray(_OWN_COVARIANCE * own_part + (1 - _OWN_COVARIANCE) * sent_part)
+        return np.asarray(own_share * own_part + (1 - own_share) * sent_part)
 
     ridge = _RIDGE * mixed(own_total.diagonal, sent.diagonal) + floor * np.eye(len(axes))
     covariance = mixed(own_within.inside, sent.inside) + ridge

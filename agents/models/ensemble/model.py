@@ -35,6 +35,9 @@ _LARGEST_ARRAY = 256
 _FARTHEST, _LARGEST = 30.0, 1e18
 """The usual distance, in ranges of the private rows, from which noisy rows are ignored, and the limit on any value."""
 
+_DISCRIMINANT_VALUES, _DISCRIMINANT_ROWS = 4_000_000, 1000
+"""The discriminant beside a committee reads so many values of private rows and of stand-ins, or so many rows."""
+
 _UNSEEN = 1e-6
 """The probability of a class that no training row has."""
 
@@ -133,6 +136,19 @@ class Ensemble:
         model = copy.copy(self)
         model._answers_own = True
         return model
+
+    def _use_own_covariance(
+        self, stand_ins: Sequence[Source], private: Sequence[Source], rng: np.random.Generator
+    ) -> None:
+        """Adds a discriminant to a classifier that has learned from these protected stand-ins alone."""
+        assert isinstance(self._model, Expert)
+        if labelled := self.inputs.labelled(private):
+            most = max(_DISCRIMINANT_VALUES // math.prod(self.inputs.shape), _DISCRIMINANT_ROWS)
+            rows, _ = self._rows(_thinned(self.inputs.labelled(stand_ins), most))
+            own, _ = self._rows(_thinned(labelled, most))
+            self._model = ClassStack.with_own_covariance(
+                self._model, _bounded(rows), _bounded(own), self.inputs.shape, rng
+            )
 
     def _learn_own(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Bases the answer for the own population on other sources than `learn` had. Without own ones there is none."""
@@ -240,6 +256,12 @@ class EnsembleRegressor(Ensemble):
 def ensemble_for(space: Space, label: str | None) -> type[Ensemble]:
     """Returns the class of the ensemble that predicts this variable."""
     return EnsembleRegressor if has_numeric_target(space, label) else EnsembleClassifier
+
+
+def _thinned(sources: Sequence[Source], most: int) -> list[Source]:
+    """Returns about `most` evenly spaced rows of the sources, which keep their weights."""
+    step = math.ceil(sum(len(source.batch) for source in sources) / most)
+    return [source._replace(batch=source.batch.select(slice(None, None, step))) for source in sources]
 
 
 def _bounded(rows: Rows) -> Rows:

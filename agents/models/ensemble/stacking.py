@@ -36,6 +36,11 @@ _OWN_WEIGHTS = np.array([0.1, 0.2, 0.35, 0.5, 0.65, 0.8, 1.0, 1.4, 2.0])
 _RECEIVED_WEIGHTS = np.array([0.0, 0.1, 0.2, 0.35, 0.5, 0.7, 1.0, 1.4])
 """The candidate weights. The private model keeps some, or a few rows of a rare class could choose a constant answer."""
 
+_BESIDE_COMMITTEE = np.array([0.8, 0.0, 0.3])
+"""The default weights of a committee of protected stand-ins and of their discriminant."""
+
+_CLASSES_FOR_SHAPES = 3
+
 _ECHO = 0.7
 """About the odds that a received row stems from the player itself, or from a neighbour with the same classes."""
 
@@ -93,7 +98,8 @@ class ClassStack:
     """The product of the experts' likelihoods, each raised to its weight, and of the class prior.
 
     Arguments:
-        own, received: the committees of the private rows and of the received rows. The second may be None.
+        own, received: the committees of the private rows and of the received rows. The second may be None, and the
+            first may have learned from all stand-ins instead; see `with_own_covariance`.
         discriminant: that of the received rows, or None.
         weights: the exponents of `own`, `received` and `discriminant`, `[3]`.
         prior: the class prior, `[classes]`.
@@ -150,6 +156,38 @@ class ClassStack:
 
         evidence = out_of_fold(own, held_out_evidence, rng)
         return replace(stack, weights=stack._validated(evidence, own, is_representative))
+
+    @staticmethod
+    def with_own_covariance(
+        committee: Expert, stand_ins: Rows, own: Rows, shape: tuple[int, ...], rng: np.random.Generator
+    ) -> ClassStack:
+        """Joins a committee of protected stand-ins with the discriminant of their means and the private covariance.
+
+        The committee has seen no private row, so these can choose the weights, and the form of the discriminant.
+        """
+        prior = committee.prior
+        classes = len(prior)
+        is_known = (prior > 0).astype(np.float64)
+        stack = ClassStack(committee, None, None, _BESIDE_COMMITTEE, prior, is_known, is_known)
+        summary = Received.of_protected(stand_ins, own, shape)
+        forms = [summary._replace(shapes=None)]
+        scored = prior[own.y] > 0
+        if not scored.any() or not has_folds(own, _FEWEST_ROWS):
+            return replace(stack, discriminant=forms[0].discriminant(own, classes))
+        # Rows of few classes cannot show that a quadratic discriminant merely favours these.
+        if summary.shapes is not None and len(np.unique(own.y[scored])) >= _CLASSES_FOR_SHAPES:
+            forms.append(summary)
+
+        def held_out(rows: Rows, x: Matrix) -> Array:
+            return np.stack([form.discriminant(rows, classes)(x) for form in forms], axis=1)
+
+        by_form = out_of_fold(own, held_out, rng)[scored]
+        tested = own.select(scored)
+        answers = np.where(is_known, by_form, -np.inf).argmax(axis=2)
+        best = int((answers == tested.y[:, None]).sum(axis=0).argmax())
+        stack = replace(stack, discriminant=forms[best].discriminant(own, classes))
+        evidence = np.stack([committee.log_ratios(tested.x), np.zeros((len(tested.y), classes)), by_form[:, best]], 1)
+        return replace(stack, weights=stack._validated(evidence, tested, is_representative=False))
 
     def _validated(self, evidence: Array, own: Rows, is_representative: bool) -> Array:
         """Returns the weights with the least log-loss on held-out private rows, near the present ones."""

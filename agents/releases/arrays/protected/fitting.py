@@ -17,7 +17,8 @@ from ....models.mixture.residual import MOST_FACTORS, SharedResidual
 from ....models.numerics import factors_of
 from ....models.protocol import Array, Indices
 from .coding import Coding
-from .moments import Moments, NoisyMoments, outlying_parts, residuals_in
+from .means import MeanNoise
+from .moments import NoisyCovariances, Spread, noisy_means, outlying_parts, residuals_in
 from .people import Measured
 
 _MOST_COLUMNS = 2048
@@ -73,29 +74,37 @@ def protected_mixture(
     if ANY_CLASS in classes:
         size = min(size, _UNLABELLED_CLUSTER)
     by_class = [_clusters(z, np.flatnonzero(labels == label), size, rng) for label in classes]
-    form = _Form(codings, z, [rows for clusters in by_class for rows in clusters], repeats, rng)
+    form = _Form(codings, z, by_class, repeats, rng)
 
     components = []
-    for label, clusters in zip(classes, by_class, strict=True):
+    for label, clusters, means in zip(classes, by_class, form.means, strict=True):
         rows_per_measured = class_sizes[label] / sum(map(len, clusters))
-        for cluster, moments in zip(clusters, form.noisy.of_class(clusters), strict=True):
-            components.append(form.component(label, rows_per_measured * len(cluster), moments))
+        for cluster, mean, spread in zip(clusters, means, form.noisy.of_class(clusters), strict=True):
+            components.append(form.component(label, rows_per_measured * len(cluster), mean, spread))
     return Mixture(form.columns, tuple(components), known={}, shared=form.shared)
 
 
 class _Form:
-    """What all components have in common: the `noisy` moments of the site, the `columns`, and the `shared` residual.
+    """What all components have in common: the `noisy` covariances, the `columns` and the `shared` residual.
+
+    `means` has the noisy means of the clusters of each class.
 
     Arguments:
         z: the coordinates of the rows, `[n, d]`, which are overwritten.
-        clusters: the positions of the rows of each cluster.
-        repeats: see `NoisyMoments`.
+        by_class: the positions of the rows of each cluster of each class.
+        repeats: the number of rows of a typical person.
     """
 
     def __init__(
-        self, codings: Sequence[Coding], z: Array, clusters: Sequence[Indices], repeats: float, rng: np.random.Generator
+        self,
+        codings: Sequence[Coding],
+        z: Array,
+        by_class: Sequence[Sequence[Indices]],
+        repeats: float,
+        rng: np.random.Generator,
     ) -> None:
         self._codings = codings
+        clusters = [rows for of_class in by_class for rows in of_class]
         sizes = np.array([coding.variable.size for coding in codings])
         self._is_pixel = np.repeat([bool(coding.axes) for coding in codings], sizes)
         self._ends = sizes.cumsum()[:-1]
@@ -109,9 +118,11 @@ class _Form:
         correlated = np.flatnonzero(np.concatenate(is_correlated))
         scalars = np.flatnonzero(np.repeat(sizes == 1, sizes))
         targets = scalars if len(scalars) <= min(_MOST_TARGETS, len(sizes) - 1) else scalars[:0]
-        self.noisy = NoisyMoments(z, residuals, np.concatenate(rough), correlated, targets, repeats, rng)
+        noise = MeanNoise(residuals, np.concatenate(rough), rng)
+        site, self.means = noisy_means(z, by_class, noise, repeats)
+        self.noisy = NoisyCovariances(residuals, np.concatenate(rough), correlated, targets, repeats, rng)
 
-        self._centre = self._possible_mean(self.noisy.site)
+        self._centre = self._possible_mean(site)
         self._bounds = np.hstack([coding.bounds for coding in codings]) - self._centre
         centres = zip(codings, self._split(self._centre), strict=True)
         scales = tuple(replace(one.scale, centre=centre * one.scale.spread) for one, centre in centres)
@@ -120,12 +131,12 @@ class _Form:
         self._shared_variances = (factors**2).sum(axis=0)
         self.shared = SharedResidual(factors.astype(np.float16), np.concatenate(independent, dtype=np.float32), len(z))
 
-    def component(self, label: int, rows: float, moments: Moments) -> Component:
+    def component(self, label: int, rows: float, mean: Array, spread: Spread) -> Component:
         """Returns the component that has these moments, as far as values within the bounds can have them."""
         lowest, highest = self._bounds
-        mean = self._possible_mean(moments) - self._centre
-        factors = self._scaled(self.noisy.restored(factors_of(moments.covariance)[::-1]))
-        residual = moments.rest * self._shared_variances + self.shared.independent
+        mean = self._possible_mean(mean) - self._centre
+        factors = self._scaled(self.noisy.restored(factors_of(spread.covariance)[::-1]))
+        residual = spread.rest * self._shared_variances + self.shared.independent
         variances = (factors**2).sum(axis=0) + residual
         # A value near a bound cannot vary much, as in a dark background. Its variance goes to the other values.
         with np.errstate(invalid="ignore"):
@@ -133,7 +144,7 @@ class _Form:
         # Noise lifts the mean of a background, which must not turn into a few bright pixels.
         calm = _MOST_RELATIVE_VARIANCE * np.minimum(highest - mean, mean - lowest) ** 2
         room = np.where(self._is_pixel, np.minimum(room, calm), room) + 1e-6 * variances
-        total = moments.total * (_CONTRAST if self._is_pixel.any() else 1.0)
+        total = spread.total * (_CONTRAST if self._is_pixel.any() else 1.0)
         gain = 1.0
         for _ in range(6):
             gain = np.clip(gain * total / np.minimum(gain * variances, room).sum(), 0.5, 3.0)
@@ -141,8 +152,8 @@ class _Form:
         factors *= np.sqrt(kept)
         return Component.of_censored(label, rows, mean, factors, residual * kept, self._bounds, self.columns)
 
-    def _possible_mean(self, moments: Moments) -> Array:
-        parts = self._split(self._scaled(self.noisy.restored(moments.mean[None]))[0])
+    def _possible_mean(self, mean: Array) -> Array:
+        parts = self._split(self._scaled(mean[None])[0])
         return np.hstack([one.nearest_mean(part) for one, part in zip(self._codings, parts, strict=True)])
 
     def _scaled(self, z: Array) -> Array:

@@ -1,4 +1,4 @@
-"""The noisy moments of the private rows: first of all rows, then of each class, and then of each of its clusters."""
+"""The noisy moments of the private rows: those of the site, of each class, and of each of its clusters."""
 
 from collections.abc import Sequence
 from typing import NamedTuple, final
@@ -7,10 +7,17 @@ import numpy as np
 
 from .....topology._support.values.blocks import blocks_of
 from ....models.protocol import Array, Indices
+from .means import MeanNoise
 from .noise import noisy_covariance, noisy_mean
 
-_SITE_MEAN, _CLASS_MEAN, _CLUSTER_MEAN, _COVARIANCE = 0.12, 0.4, 0.25, 2.0
-"""The exposures. That of a covariance can be larger, because few of its directions survive the noise in full."""
+_CLASS_MEAN, _CLUSTER_MEAN = 0.33, 0.1
+"""The exposures of means."""
+
+_SITE_COVARIANCE, _OWN_COVARIANCE = 0.2, 1.0
+"""The exposures of covariances. That of a class or a cluster is larger, because few directions survive its noise."""
+
+_CLASS_NOISE, _CLUSTER_NOISE = 1.5, 0.1
+"""The largest variance of the noise that a mean keeps, relative to that of the rows. More would give absurd rows."""
 
 _TARGETS = 2.0
 """The exposure of the covariances of all targets together."""
@@ -21,9 +28,6 @@ _OWN_AXES = 48
 _FEWEST_FOR_COVARIANCE = 20
 """A smaller class or cluster gets the covariance of the level above."""
 
-_PRIOR_ROWS = 4
-"""The weight, in rows, of the pooled variances in those that calibrate the noise of a mean."""
-
 _MOST_CLIPPED = 50
 """The number of rows that are pulled towards their cluster's mean, if that is at most a tenth of all."""
 
@@ -32,37 +36,58 @@ _BLOCK = 256
 """The number of rows that are rotated at once, which bounds the size of temporary arrays."""
 
 
-class Moments(NamedTuple):
-    """The `mean`, `[d]`, and the `covariance` along the own axes, in the coordinates of `NoisyMoments`.
+class Spread(NamedTuple):
+    """The `covariance` of some rows along the own axes of `NoisyCovariances`.
 
     `total` is the total variance, and `rest` is the factor on the variances along the other axes.
     """
 
-    mean: Array
     covariance: Array
     total: float
     rest: float
 
 
+class Means(NamedTuple):
+    """The noisy mean of the `site`, `[d]`, and for each class those of its `clusters`, `[clusters, d]`."""
+
+    site: Array
+    clusters: list[Array]
+
+
+def noisy_means(z: Array, by_class: Sequence[Sequence[Indices]], noise: MeanNoise, repeats: float) -> Means:
+    """Measures the rows z, given the positions of those of each cluster of each class. A person has `repeats` rows.
+
+    The mean of the site follows from those of the classes, and the clusters of a class average to its mean.
+    """
+    of_classes = [noise.mean(z[np.concatenate(clusters)], _CLASS_MEAN / repeats) for clusters in by_class]
+    site = noise.centre_of(of_classes)
+    of_clusters = []
+    for clusters, measured in zip(by_class, of_classes, strict=True):
+        mean = noise.tamed(measured, site, _CLASS_NOISE)
+        means = mean[None]
+        if len(clusters) > 1:
+            noisy = [noise.mean(z[rows], _CLUSTER_MEAN / repeats) for rows in clusters]
+            means = np.array([noise.tamed(one, mean, _CLUSTER_NOISE) for one in noisy])
+            means += mean - np.average(means, axis=0, weights=[one.rows for one in noisy])
+        of_clusters.append(means)
+    return Means(site, of_clusters)
+
+
 @final
-class NoisyMoments:
-    """Measures private rows along their noisy principal axes. Each level is shrunk towards the level above.
+class NoisyCovariances:
+    """Measures covariances along the noisy principal axes of the rows. Each level is shrunk towards the level above.
 
     Arguments:
-        z: the coordinates of the rows, `[n, d]`. They and `residuals` are overwritten.
-        residuals: their differences from the mean of their cluster, scaled to estimate the covariance.
-        rough: the rough variances of the residuals, `[d]`.
+        residuals: the differences of the rows from the mean of their cluster, `[n, d]`, scaled to estimate the
+            covariance. They are overwritten.
+        rough: their rough variances, `[d]`.
         correlated: the coordinates whose covariance is measured. The others are taken for independent.
         targets: those of them whose covariances with all others matter most, and get an exposure of their own.
         repeats: the number of rows of a typical person, whose exposures add up.
-
-    Attributes:
-        site: the moments of all rows.
     """
 
     def __init__(
         self,
-        z: Array,
         residuals: Array,
         rough: Array,
         correlated: Indices,
@@ -81,26 +106,23 @@ class NoisyMoments:
             others = np.arange(len(prior)) != target
             products = leading[:, others] * leading[:, [target]]
             exposure = min(_CLASS_MEAN, _TARGETS / len(targets)) / repeats
-            noisy = noisy_mean(products.mean(axis=0), products.var(axis=0), len(z), exposure, rng)
+            noisy = noisy_mean(products.mean(axis=0), products.var(axis=0), len(leading), exposure, rng)
             prior[target, others] = prior[others, target] = noisy
-        covariance = noisy_covariance(leading, prior, _COVARIANCE / repeats, rng)
+        covariance = noisy_covariance(leading, prior, _SITE_COVARIANCE / repeats, rng)
         variances, axes = np.linalg.eigh(covariance)
         self._variances, self._axes = variances[::-1].clip(min=0), axes[:, ::-1]
-        self._z, self._residuals = self._rotated(z), self._rotated(residuals)
-        self._pooled = (self._residuals**2).mean(axis=0, dtype=np.float64)
-        mean = self._mean(np.arange(len(z)), np.zeros(z.shape[1]), _SITE_MEAN)
-        self.site = Moments(mean, np.diag(self._variances[:_OWN_AXES]), float(self._pooled.sum()), 1.0)
+        self._residuals = self._rotated(residuals)
+        self._pooled = np.einsum("nd,nd->d", self._residuals, self._residuals, dtype=np.float64) / len(residuals)
 
-    def of_class(self, clusters: Sequence[Indices]) -> list[Moments]:
-        """Returns the moments of the clusters of one class, given the positions of their rows."""
+    def of_class(self, clusters: Sequence[Indices]) -> list[Spread]:
+        """Returns the spread of each cluster of one class, given the positions of their rows."""
+        whole = Spread(np.diag(self._variances[:_OWN_AXES]), float(self._pooled.sum()), 1.0)
         rows = np.concatenate(clusters)
-        if len(rows) == len(self._z):  # The covariance of the only class has been measured already.
-            whole = self.site._replace(mean=self._mean(rows, self.site.mean, _CLASS_MEAN - _SITE_MEAN))
-        else:
-            whole = self._measured(rows, self.site, _CLASS_MEAN)
+        if len(rows) < len(self._residuals):  # The covariance of the only class has been measured already.
+            whole = self._measured(rows, whole)
         if len(clusters) == 1:
             return [whole]
-        return [self._measured(cluster, whole, _CLUSTER_MEAN) for cluster in clusters]
+        return [self._measured(cluster, whole) for cluster in clusters]
 
     def shared_factors(self) -> Array:
         """Returns the factors of the covariance beyond the own axes, `[rank, d]`, in the original coordinates."""
@@ -121,20 +143,14 @@ class NoisyMoments:
             block[:] = np.hstack([block[:, self._correlated] @ self._axes, block[:, self._others]])
         return z
 
-    def _measured(self, rows: Indices, above: Moments, exposure: float) -> Moments:
-        mean = self._mean(rows, above.mean, exposure)
+    def _measured(self, rows: Indices, above: Spread) -> Spread:
         if len(rows) < _FEWEST_FOR_COVARIANCE:
-            return above._replace(mean=mean)
+            return above
         residuals, own = self._residuals[rows], len(above.covariance)
-        covariance = noisy_covariance(residuals[:, :own], above.covariance, _COVARIANCE / self._repeats, self._rng)
+        covariance = noisy_covariance(residuals[:, :own], above.covariance, _OWN_COVARIANCE / self._repeats, self._rng)
         variances = (residuals**2).mean(axis=0)
         rest = variances[own:].sum() / max(self._pooled[own:].sum(), 1e-12)
-        return Moments(mean, covariance, float(variances.sum()), float(rest))
-
-    def _mean(self, rows: Indices, prior: Array, exposure: float) -> Array:
-        z = self._z[rows]
-        variances = (len(z) * z.var(axis=0) + _PRIOR_ROWS * self._pooled) / (len(z) - 1 + _PRIOR_ROWS)
-        return prior + noisy_mean(z.mean(axis=0) - prior, variances, len(z), exposure / self._repeats, self._rng)
+        return Spread(covariance, float(variances.sum()), float(rest))
 
 
 def residuals_in(z: Array, clusters: Sequence[Indices]) -> Array:
@@ -148,6 +164,8 @@ def residuals_in(z: Array, clusters: Sequence[Indices]) -> Array:
 
 def outlying_parts(residuals: Array, rough: Array) -> Array:
     """Returns the parts of the longest residuals that exceed the others. Noise for typical rows would not hide them."""
-    norms = np.sqrt(residuals**2 @ (rough.clip(min=1e-12) ** -0.5).astype(residuals.dtype))
+    norms = np.sqrt(
+        np.einsum("nd,nd,d->n", residuals, residuals, (rough.clip(min=1e-12) ** -0.5).astype(residuals.dtype))
+    )
     bound = max(np.sort(norms)[-1 - min(len(norms) // 10, _MOST_CLIPPED)], 1e-12)
     return np.asarray(residuals * (1 - bound / np.maximum(norms, bound))[:, None])

@@ -38,16 +38,15 @@ def noisy_mean(mean: Array, variances: Array, rows: float, exposure: float, rng:
         rows: the number of rows.
     """
     variances = variances.clip(min=_TINY)
-    signal = _band_averages(mean**2 - variances / rows).clip(min=_TINY)
+    signal = band_averages(mean**2 - variances / rows).clip(min=_TINY)
 
     def precisions(level: float) -> Array:
         return np.asarray((1 / (level * np.sqrt(variances)) - 1 / signal).clip(min=0))
 
     def exposed(level: float) -> float:
-        ratios = variances * precisions(level)
-        return float((ratios / (_UNEXPLAINED * rows * ratios + rows**2)).sum())
+        return exposure_of(variances * precisions(level), rows)
 
-    precision = precisions(_least_level(exposed, exposure))
+    precision = precisions(least_level(exposed, exposure))
     weighted = precision * mean + np.sqrt(precision) * rng.standard_normal(len(mean))
     return np.asarray(weighted / (precision + (1 + precision * variances / rows) / signal))
 
@@ -76,7 +75,7 @@ def noisy_covariance(residuals: Array, prior: Array, exposure: float, rng: np.ra
         ratios = products[is_kept] / (_UNEXPLAINED * rows * products[is_kept] + (rows * level) ** 2 / k)
         return float(ratios.sum() - ratios[:, is_kept].sum() / 2)
 
-    level = _least_level(exposed, exposure)
+    level = least_level(exposed, exposure)
     noise = rng.standard_normal((k, k))
     values, vectors = np.linalg.eigh(measured - prior + level * (noise + noise.T) / np.sqrt(2 * k))
     values = np.sign(values) * np.sqrt((values**2 - 4 * level**2).clip(min=0))
@@ -87,7 +86,12 @@ def noisy_covariance(residuals: Array, prior: Array, exposure: float, rng: np.ra
     return np.asarray((vectors * np.maximum(values, least)) @ vectors.T * np.outer(stretch, stretch))
 
 
-def _least_level(exposed: Callable[[float], float], exposure: float) -> float:
+def exposure_of(ratios: Array, rows: float) -> float:
+    """Returns the exposure of the means of some features, given the ratios of their variances to those of the noise."""
+    return float((ratios / (_UNEXPLAINED * rows * ratios + rows**2)).sum())
+
+
+def least_level(exposed: Callable[[float], float], exposure: float) -> float:
     """Returns the least noise level at which a decreasing function is within the exposure, by bisection."""
     low, high = -20.0, 20.0
     for _ in range(14):
@@ -99,7 +103,7 @@ def _least_level(exposed: Callable[[float], float], exposure: float) -> float:
     return float(np.exp(high))
 
 
-def _band_averages(values: Array) -> Array:
+def band_averages(values: Array) -> Array:
     """Replaces each value by the average of its band."""
     averages = np.empty_like(values)
     start = 0

@@ -25,7 +25,7 @@ _CLEAR = 2.0
 """The standard errors below which a noisy share is taken for 0."""
 
 _MOST_LEVELS = 256
-"""A column with at most this many distinct values gets no others."""
+"""A column of integers, or with at most this many distinct values, gets no other values."""
 
 
 def reshaped(stand_ins: Array, weights: Array, private: Array, repeats: float, rng: np.random.Generator) -> Array:
@@ -79,7 +79,8 @@ class _Histogram:
         shares = np.where(is_empty, 0.0, shares.clip(min=0)) + 1e-12
         ranks = np.interp(self._ranks, np.r_[0, shares.cumsum()] / shares.sum(), np.r_[0, self._expected.cumsum()])
         values = np.empty(len(ranks))
-        if len(np.unique(self._sorted)) > _MOST_LEVELS:
+        is_whole = (self._sorted == np.rint(self._sorted)).all()
+        if not is_whole and len(np.unique(self._sorted)) > _MOST_LEVELS:
             values[self._order] = np.interp(ranks, self._ranks, self._sorted)
         else:
             values[self._order] = self._sorted[((self._ranks[1:] + self._ranks[:-1]) / 2).searchsorted(ranks)]

@@ -5,7 +5,7 @@ from functools import partial
 import numpy as np
 import pytest
 from scipy.ndimage import gaussian_filter
-from scipy.stats import ks_2samp, norm
+from scipy.stats import norm
 from sklearn.datasets import make_moons
 from sklearn.linear_model import Ridge
 from sklearn.metrics import roc_auc_score
@@ -14,11 +14,14 @@ from sklearn.neighbors import KNeighborsClassifier
 from nashgossip.agents import LowRankMixtureModel, Source
 from nashgossip.agents.releases.arrays.protected.noise import noisy_covariance, noisy_mean
 from nashgossip.games import Space, SpaceError, Variable
+from nashgossip.games.space import with_groups
 from nashgossip.runners import run_experiment
 
 from ...single_player import message, stand_ins, trained_player
 
 LABEL = Variable("c", "categorical", categories=3)
+
+IDEAL_AUC = norm.cdf(np.sqrt(0.33 / 2))  # The mean of a class has the exposure 0.33.
 
 
 def rows_of(x, y=0):
@@ -69,9 +72,8 @@ def worst_auc(candidates, sent, members):
 def test_moments_of_many_messages_reveal_members_only_without_protection(candidates):
     assert worst_auc(candidates, generated(candidates[:120], release="public")["x"], 120) > 0.9
     (source,) = stand_ins(player_of(rows_of(candidates[:120])))
-    ideal, error = norm.cdf(np.sqrt(0.4 / 2)), 1 / np.sqrt(6 * 120)  # The mean of a class has the exposure 0.4.
     for sent in (source.batch, generated(candidates[:120])):
-        assert worst_auc(candidates, sent["x"], 120) < ideal + 2 * error
+        assert worst_auc(candidates, sent["x"], 120) < IDEAL_AUC + 2 / np.sqrt(6 * 120)
 
 
 def test_the_noise_of_a_mean_bounds_the_best_test_of_an_attacker_who_knows_all_other_rows():
@@ -151,13 +153,43 @@ def test_a_rare_class_is_not_generated():
     np.testing.assert_allclose(shares, [91 / 96, 5 / 96, 0])
 
 
-def test_a_player_with_only_rare_classes_gives_them_one_distribution_without_their_values():
-    x = features(6)[:, :3]
-    first, *others = (source.batch["x"] for source in stand_ins(player_of(rows_of(x, [0, 1, 2]))))
-    assert len(others) == 2
-    for other in others:
-        assert ks_2samp(first, other).pvalue.min() > 0.001
-    assert not np.isin([first, *others], x).any()
+def test_a_player_with_only_rare_classes_has_no_stand_ins():
+    assert not player_of(rows_of(features(12)[:, :3], [0, 1, 2])).ready
+
+
+def test_many_similar_rows_reveal_a_person_no_more_than_one_row():
+    rng = np.random.default_rng(0)
+    people = rng.normal(size=(240, 64))
+    who = np.arange(120).repeat(10)
+    scans = rows_of(people[who] + 0.3 * rng.normal(size=(len(who), 64)))
+    (of_rows,), (of_people,) = (stand_ins(player_of(with_groups(scans, groups))) for groups in (None, 1 + who))
+    assert worst_auc(people, of_rows.batch["x"], 120) > 0.85
+    assert worst_auc(people, of_people.batch["x"], 120) < IDEAL_AUC + 2 / np.sqrt(6 * 120)
+
+
+def test_a_class_of_four_people_is_not_generated_however_many_rows_they_have():
+    rows = with_groups(rows_of(features(100), [0] * 60 + [1] * 40), np.r_[1:61, np.arange(61, 65).repeat(10)])
+    assert fitted(rows).class_shares() == pytest.approx([1, 0, 0])
+
+
+def test_the_errors_of_class_means_average_out_over_sites():
+    rng, sites = np.random.default_rng(0), 16
+    y = np.arange(80) % 2
+    differences = []
+    for _ in range(sites):
+        first, second = stand_ins(player_of(rows_of(rng.normal(size=(80, 100)) + 0.2 * y[:, None], y)))
+        differences.append(second.batch["x"].mean() - first.batch["x"].mean())
+    assert np.mean(differences) == pytest.approx(0.2, abs=4 * np.std(differences) / np.sqrt(sites))
+
+
+@pytest.mark.parametrize("levels", [(110, 230), (0, 100, 400)])
+def test_a_column_keeps_the_gaps_between_its_levels(levels):
+    rng = np.random.default_rng(0)
+    x = np.c_[rng.choice(levels, 800) + rng.normal(size=800), rng.normal(size=(800, 8))]
+    (source,) = stand_ins(player_of(rows_of(x)))
+    distances = np.abs(source.batch["x"][:, :1] - levels)
+    assert (distances.min(axis=1) > 0.1 * np.ptp(levels)).mean() < 0.08
+    np.testing.assert_allclose(np.bincount(distances.argmin(axis=1)) / len(distances), 1 / len(levels), atol=0.08)
 
 
 def test_a_numeric_target_keeps_its_dependence_on_many_columns():

@@ -62,8 +62,9 @@ class Personal:
             `auto` is `equal` for a classifier of images, and `unchanged` otherwise.
         own_rows: `private` trains on the private rows. `generated` replaces them by rows of the player's generator, so
             that looking real is no clue to the class. `auto` is `generated` for a classifier of images under label
-            skew, and `private` otherwise. If that classifier then misclassifies too many of the private images, it is
-            trained again on these, and the run warns.
+            skew, and `private` otherwise. Under label skew, `ensemble` takes the protected stand-ins of any long rows,
+            and only the covariance of the private ones. If such a classifier misclassifies too many of the private
+            rows, it is trained again on these, and the run warns.
         curve: whether the `final` training is repeated at each measurement after the first. A `continual` network is
             always scored at these measurements.
         label: the class variable. The default is the player's label, or its only scalar categorical variable.

@@ -187,10 +187,14 @@ class ClassStack:
         best = int((answers == tested.y[:, None]).sum(axis=0).argmax())
         stack = replace(stack, discriminant=forms[best].discriminant(own, classes))
         evidence = np.stack([committee.log_ratios(tested.x), np.zeros((len(tested.y), classes)), by_form[:, best]], 1)
-        return replace(stack, weights=stack._validated(evidence, tested, is_representative=False))
+        weights = stack._validated(evidence, tested, is_representative=False, first=_RECEIVED_WEIGHTS)
+        return replace(stack, weights=weights) if weights.any() else stack
 
-    def _validated(self, evidence: Array, own: Rows, is_representative: bool) -> Array:
-        """Returns the weights with the least log-loss on held-out private rows, near the present ones."""
+    def _validated(self, evidence: Array, own: Rows, is_representative: bool, first: Array = _OWN_WEIGHTS) -> Array:
+        """Returns the weights with the least log-loss on held-out private rows, near the present ones.
+
+        `first` has the candidates for the weight of the first committee.
+        """
         y = own.y
         repeats = len(y) / own.independent
         importance = self.prior[y] / (np.bincount(y)[y] + _TRUSTED_ROWS)
@@ -203,7 +207,7 @@ class ClassStack:
             return float(losses(weights).sum() + _PRIOR_ROWS * repeats * np.sum((weights - self.weights) ** 2))
 
         grids = [np.zeros(1) if expert is None else _RECEIVED_WEIGHTS for expert in (self.received, self.discriminant)]
-        best = _minimum(cost, self.weights, [_OWN_WEIGHTS, *grids])
+        best = _minimum(cost, self.weights, [first, *grids])
         if not is_representative:
             return best
         alone = _minimum(cost, np.zeros(3), [_OWN_WEIGHTS])

@@ -18,5 +18,5 @@ def test_sites_with_one_class_each_come_near_a_pooled_linear_discriminant(tmp_pa
     run = ng.run_data(data, label="y", player="site", settings=settings, out=tmp_path / "run", progress=False)
 
     pooled = LinearDiscriminantAnalysis().fit(x[:1600], y[:1600]).score(x[1600:], y[1600:])
-    predicted = np.asarray(run.predict({"x": x[1600:]}, player="0"), int)
+    predicted = np.asarray(ng.predict(run, {"x": x[1600:]}, player="0")).argmax(axis=1)
     assert (predicted == y[1600:]).mean() > pooled - 0.05

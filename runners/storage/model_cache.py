@@ -6,19 +6,25 @@ supply a pickle.
 
 A file holds three parts: a line of JSON with the `imported_names`, the user's classes and functions, and the model.
 The classes and functions of a script are saved as bytecode, on which another version of Python would crash.
+
+That code is saved with the global values that it uses, which may be the private rows. Such a file is an input of its
+run, and is deleted with it. The cache then has only the first line, and the checksums of the files that may be loaded.
 """
 
+import hashlib
 import io
 import json
 import pickle
 import re
 import sys
+from collections.abc import Iterable
 from functools import lru_cache
 from pathlib import Path
 from typing import IO, Any, final
 
 from ...topology._support.cache import cache_folder
 from ...topology._support.extras import is_instance
+from ...topology._support.input_files import Given
 from ...topology._support.names import UnknownNameError, UntrustedModuleError, trust, trusted
 from ...topology._support.phrases import error_text
 from ...topology._support.user_code.identity import identify
@@ -34,6 +40,9 @@ _OWN_DEFINITIONS: dict[Path, list[Any]] = {}
 
 They are not unpickled here, because cloudpickle would replace the methods of a notebook's classes by frozen copies.
 """
+
+_INPUTS: dict[Path, Given] = {}
+"""The files with rows that this process has made or verified, by the path of their checksums."""
 
 
 class CachedModelError(UnknownNameError):
@@ -56,6 +65,8 @@ def cache_model(model: Any, title: str) -> str:
     """
     import cloudpickle
 
+    from ...topology._support.user_code.row_search import dumps_with_search
+
     extend_cloudpickle(cloudpickle)
     if is_instance(model, "torch.nn", "Module"):
         _require_no_views(model)
@@ -71,7 +82,7 @@ def cache_model(model: Any, title: str) -> str:
             body = io.BytesIO()
             pickler = _Pickler(body, whole=copy_network(model))
             pickler.dump(pickler.whole)
-        definitions = cloudpickle.dumps(pickler.definitions)
+        definitions, code_has_rows = dumps_with_search(pickler.definitions)
     except Exception as error:  # The user's objects can raise anything.
         raise ValueError(
             f"this {type(model).__name__} cannot be saved ({why_not_pickled(error)}); give its class, or "
@@ -80,13 +91,44 @@ def cache_model(model: Any, title: str) -> str:
     trust(*(one.__module__ for one in imported), at_once=False)
 
     name = f"{title}@{_digest(model)}"
-    _path(name).parent.mkdir(parents=True, exist_ok=True)
-    with whole_file(_path(name), mode=0o600) as file:
-        file.write(json.dumps([f"{one.__module__}:{one.__qualname__}" for one in imported]).encode() + b"\n")
-        pickle.dump(sys.implementation.cache_tag.encode() + b"\n" + definitions, file)
-        file.write(body.getvalue())
-    _OWN_DEFINITIONS[_path(name)] = pickler.definitions
+    path = _path(name)
+    first_line = json.dumps([f"{one.__module__}:{one.__qualname__}" for one in imported]).encode() + b"\n"
+    content = first_line + pickle.dumps(sys.implementation.cache_tag.encode() + b"\n" + definitions) + body.getvalue()
+    if code_has_rows or pickler.has_table:
+        checksum = _checksum(content)
+        _INPUTS[path] = Given.of_bytes(f"{_input_prefix(path)}{checksum[:16].decode()}.pickle", content)
+        # The pickles of one model differ between processes, and earlier runs keep theirs.
+        earlier = path.read_bytes() if path.is_file() else b""
+        content = (earlier if earlier.startswith(first_line) else first_line) + checksum
+    path.parent.mkdir(parents=True, exist_ok=True)
+    with whole_file(path, mode=0o600) as file:
+        file.write(content)
+    _OWN_DEFINITIONS[path] = pickler.definitions
     return name
+
+
+def model_input(name: str, stored: Iterable[Given] = ()) -> Given | None:
+    """Returns the file of a cached model that its run must store, or None if it has no rows or is not found.
+
+    The first of the `stored` objects that the cache vouches for is preferred, and `cached_model` can then load it.
+    """
+    path = _path(name)
+    for given in stored:
+        if given.name.startswith(_input_prefix(path)) and path.is_file():
+            content = given.content()
+            if _checksum(content) in path.read_bytes():
+                verified = Given.of_bytes(given.name, content)
+                _INPUTS.setdefault(path, verified)
+                return verified
+    return _INPUTS.get(path)
+
+
+def _input_prefix(path: Path) -> str:
+    return f"model_{path.stem}-"
+
+
+def _checksum(content: bytes) -> bytes:
+    return hashlib.sha256(content).hexdigest().encode() + b"\n"
 
 
 def _digest(model: Any) -> str:
@@ -165,8 +207,10 @@ def _is_imported(definition: Any) -> bool:
 
 @lru_cache(maxsize=4)  # Each player asks for its model, and should not hold its own copy of the initial weights.
 def _load(path: Path) -> Any:
-    with path.open("rb") as file:
-        file.readline()
+    content = _INPUTS[path].content() if path in _INPUTS else path.read_bytes()
+    with io.BytesIO(content) as file:
+        if not content.startswith(pickle.PROTO, len(file.readline())):
+            raise ValueError(f"it has no checksum of a file inputs/{_input_prefix(path)}*.pickle beside the experiment")
         saved = pickle.load(file)
         python = sys.implementation.cache_tag.encode() + b"\n"
         if b"CodeType" in saved and not saved.startswith(python):
@@ -184,8 +228,10 @@ class _Pickler(pickle.Pickler):
         super().__init__(file)
         self.whole = whole
         self.definitions: list[Any] = []
+        self.has_table = False
 
     def persistent_id(self, value: Any) -> int | None:
+        self.has_table = self.has_table or hasattr(type(value), "columns")
         is_definition = isinstance(value, DEFINITIONS) and is_users(str(value.__module__))
         if not is_definition and (value is None or value is not self.whole):
             return None

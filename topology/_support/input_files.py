@@ -15,7 +15,7 @@ from typing import IO, Any, Self, final
 STORED_INPUTS = "inputs"
 """The folder of a run or a study that holds the objects with which it was played."""
 
-_NAME = re.compile(rf"{STORED_INPUTS}/\w+-[0-9a-f]{{16}}\.(?:npz|csv|parquet|graphml)")
+_NAME = re.compile(rf"{STORED_INPUTS}/\w+-[0-9a-f]{{16}}\.(?:npz|csv|parquet|graphml|pickle)")
 
 MOST_BYTES = 1 << 30
 """The limit on the decompressed size of a file. Tables of data have their own; see `most_bytes_of_data`."""

@@ -1,7 +1,7 @@
 """Finds the inputs of an experiment: the files that it names by relative paths, and the objects that it holds."""
 
 import os
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import partial
@@ -11,6 +11,7 @@ from typing import Any, Literal
 from ....topology._support.input_files import Given
 from ....topology._support.notes import Note, reports
 from ...network.public_networks import GENERATED, PUBLIC_NETWORKS
+from ...storage.model_cache import is_cached_name, model_input
 from ..sections.model.kinds import names_pretrained_model
 from .key_patterns import leaves, with_changed, with_leaves
 
@@ -202,12 +203,21 @@ def locate(content: dict[str, Any], search: Search) -> tuple[dict[str, Any], Inp
         entries.append(Input(key, name, role, None if folder is None else os.path.abspath(folder), path))
         return path
 
-    return _with_paths(content, located), Inputs(search, tuple(entries))
+    content = _with_paths(content, located)
+    for model in _model_inputs(content, search.objects.values()):
+        entries.append(Input("model.kind", str(model), "unchecked", None, model))
+    return content, Inputs(search, tuple(entries))
 
 
 def objects_in(content: Any) -> dict[str, Given]:
-    """Returns the objects in nested mappings and lists, by name."""
-    return {str(leaf): leaf for leaf in leaves(content) if isinstance(leaf, Given)}
+    """Returns the objects in nested mappings and lists, with the files of their model objects, by name."""
+    return {str(leaf): leaf for leaf in (*leaves(content), *_model_inputs(content)) if isinstance(leaf, Given)}
+
+
+def _model_inputs(content: Any, stored: Collection[Given] = ()) -> list[Given]:
+    """Returns the `model_input` of each model object that has one."""
+    names = dict.fromkeys(leaf for leaf in leaves(content) if isinstance(leaf, str) and is_cached_name(leaf))
+    return [given for name in names if (given := model_input(name, stored)) is not None]
 
 
 def with_names(content: Any) -> Any:

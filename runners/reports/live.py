@@ -1,7 +1,8 @@
-"""The HTTP server that shows the page of a run in progress. The server listens on loopback by default."""
+"""The HTTP server that shows the page of a run in progress, to those who have the secret token of its address."""
 
 import hashlib
 import re
+import secrets
 import socket
 import sys
 import threading
@@ -9,6 +10,7 @@ import time
 from collections.abc import Callable, Iterable
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, final
+from urllib.parse import parse_qs
 
 from ..runs.run import Run, RunDirectoryError
 from ..storage.paths import is_local, listing, statuses
@@ -60,10 +62,12 @@ def watch_run(
     port: int = 0,
     hosts: Iterable[str] = (),
     until_end: bool = False,
-    on_start: Callable[[str], None] = lambda address: None,
+    on_start: Callable[[str], None] = lambda address: print(address, file=sys.stderr, flush=True),
     on_wait: Callable[[str], None] = lambda text: print(text, file=sys.stderr, flush=True),
 ) -> None:
     """Serves the live dashboard of a run until the process is interrupted.
+
+    Other accounts on the machine can reach the port, so the address of the page ends with a new secret token.
 
     Arguments:
         run: a `Run`, its directory or its URL. The run may be finished, in progress or without records. If it does not
@@ -73,7 +77,8 @@ def watch_run(
         hosts: further host names that browsers may use, such as the name of a proxy. The names `host`, `127.0.0.1` and
             `localhost` are always allowed.
         until_end: whether to stop once the run has ended and the open pages show its results.
-        on_start: a callback that receives the address of the page once it can be opened.
+        on_start: a callback that receives the address of the page, with its token, once it can be opened. By default it
+            prints to standard error.
         on_wait: a callback that receives a message if the run does not exist yet. By default it prints to standard
             error.
 
@@ -90,7 +95,7 @@ def watch_run(
         named = f"[{host}]" if ":" in host else host
         page = _LivePage(_wait_for_run(run, on_wait), (named, *hosts))
         with _server(page, host, port) as server:
-            on_start(f"http://{named}:{server.server_port}/")
+            on_start(f"http://{named}:{server.server_port}/?token={page.token}")
             quiet = time.monotonic()
             while not (until_end and time.monotonic() - quiet > (_QUIET_IF_STALE if page.stale else _QUIET)):
                 server.handle_request()
@@ -134,12 +139,14 @@ class _LivePage:
     """The page of a run. The page is rendered again when the files of the run change.
 
     Attributes:
+        token: the secret that each request must have in its query.
         news: the time of the latest activity, from `time.monotonic`. An activity is a change of the run's files, or a
             request from a browser that shows an outdated page.
     """
 
     def __init__(self, run: Run, hosts: Iterable[str]) -> None:
         self._hosts = {host.lower() for host in (*_LOOPBACK, *hosts)}
+        self.token = secrets.token_hex(16)
         self._run, self.news = run, time.monotonic()
         self._state, self._shown, self._text = "", "", b""
         self._polled = self._due = float("-inf")
@@ -154,7 +161,11 @@ class _LivePage:
         """
         if re.sub(r":\d+$", "", host).lower() not in self._hosts:
             return _reply(400, b"the requested host name is not allowed; add it with --allow-host NAME\n")
-        if not path.partition("?")[0].endswith("/"):
+        path, _, query = path.partition("?")
+        tokens = parse_qs(query).get("token", ())
+        if not any(secrets.compare_digest(token.encode(), self.token.encode()) for token in tokens):
+            return _reply(403, b"the token is missing or wrong; use the whole address that nashgossip watch printed\n")
+        if not path.endswith("/"):
             return _reply(404, b"not found; the only page is /\n")
         with self._lock:  # one request at a time, because rendering a large run takes seconds and much memory
             try:

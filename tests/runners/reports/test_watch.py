@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from queue import Queue
 from typing import Any
+from urllib.parse import urlsplit
 
 import numpy as np
 import pytest
@@ -50,15 +51,15 @@ def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @contextmanager
-def watched(run: Run, **options: Any) -> Iterator[int]:
-    """The port of a live view of the run, which is played to its end afterwards, so that the view stops by itself."""
+def watched(run: Run, **options: Any) -> Iterator[str]:
+    """The address of a live view of the run, which is played to its end afterwards, so that the view stops by itself."""
     started: Queue[str] = Queue()
     thread = threading.Thread(
         target=watch_run, args=(run.path,), kwargs={"until_end": True, "on_start": started.put, **options}, daemon=True
     )
     thread.start()
     try:
-        yield int(started.get(timeout=300).rstrip("/").rpartition(":")[2])
+        yield started.get(timeout=300)
     finally:
         if not (run.path / "players.json").exists():
             RunWriter(run).write_results(play(GAME, seed=1, moves=5))
@@ -66,9 +67,10 @@ def watched(run: Run, **options: Any) -> Iterator[int]:
     assert not thread.is_alive()
 
 
-def asked(port: int, path: str = "/", method: str = "GET", **headers: str) -> tuple[int, dict[str, str], str]:
-    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=300)
-    connection.request(method, path, headers=headers)
+def asked(address: str, path: str = "/", method: str = "GET", **headers: str) -> tuple[int, dict[str, str], str]:
+    parts = urlsplit(address)
+    connection = http.client.HTTPConnection("127.0.0.1", parts.port, timeout=300)
+    connection.request(method, f"{path}?{parts.query}", headers=headers)
     response = connection.getresponse()
     found = response.status, {name.lower(): value for name, value in response.headers.items()}, response.read().decode()
     connection.close()
@@ -81,11 +83,11 @@ def data_of(page: str) -> dict[str, Any]:
     return found
 
 
-def newer(port: int, page: str) -> str:
+def newer(address: str, page: str) -> str:
     """The page as soon as it is another one, asked for as an open page does."""
     state, end = data_of(page)["live"], time.monotonic() + 100
     while time.monotonic() < end:
-        status, _, text = asked(port, **{"If-None-Match": state})
+        status, _, text = asked(address, **{"If-None-Match": state})
         if status == 200:
             return text
         assert (status, text) == (304, "")
@@ -95,8 +97,8 @@ def newer(port: int, page: str) -> str:
 @pytest.mark.slow
 def test_a_run_is_followed_from_before_its_first_record_to_its_end(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("nashgossip.runners.reports.live._QUIET", 120.0)  # however long the last page takes
-    with watched(run) as port:
-        status, headers, page = asked(port)
+    with watched(run) as address:
+        status, headers, page = asked(address)
         assert status == 200
         assert headers["cache-control"] == "no-store"
         assert "There is no record yet" in page
@@ -105,20 +107,20 @@ def test_a_run_is_followed_from_before_its_first_record_to_its_end(run: Run, mon
             for k in range(2):
                 writer.write(record(k))
             while len(data_of(page)["times"]) < 2:
-                page = newer(port, page)
+                page = newer(address, page)
             data = data_of(page)
             assert data["times"] == [0.0, 1.0]
             assert data["curves"]["nash_gap"] == [4.0, 2.0]
             assert "running or interrupted; 2 records" in page
             RunWriter(run).write_prediction(predict(GAME), GAME.players)
             while "the distance should shrink by" not in page:
-                page = newer(port, page)
+                page = newer(address, page)
             Journal(run.path / "logs" / "x.jsonl").write("player failed", level="error", player="2", why="heat")
             while "why: heat" not in page:
-                page = newer(port, page)
+                page = newer(address, page)
         RunWriter(run).write_results(play(GAME, seed=1, moves=5))
         while not data_of(page)["ended"]:
-            page = newer(port, page)
+            page = newer(address, page)
         assert "; outcome: " in page
         monkeypatch.setattr("nashgossip.runners.reports.live._QUIET", 0.1)
     monkeypatch.setattr("nashgossip.runners.reports.live._QUIET_IF_STALE", 0.1)
@@ -131,33 +133,43 @@ def test_the_server_waits_for_a_slow_page_to_get_the_end(run: Run, monkeypatch: 
     options = {"until_end": True, "on_start": started.put}
     thread = threading.Thread(target=watch_run, args=(run.path,), kwargs=options, daemon=True)
     thread.start()
-    port = int(started.get(timeout=300).rstrip("/").rpartition(":")[2])
-    page = asked(port)[2]
+    address = started.get(timeout=300)
+    page = asked(address)[2]
     RunWriter(run).write_results(play(GAME, seed=1, moves=5))
     thread.join(1.0)  # ten times as long as it waits for pages that are up to date
     assert thread.is_alive()
     monkeypatch.setattr("nashgossip.runners.reports.live._QUIET", 2.0)  # lest it end while the page is sent
-    assert data_of(newer(port, page))["ended"]
+    assert data_of(newer(address, page))["ended"]
     thread.join(300)
     assert not thread.is_alive()
 
 
+def test_only_the_secret_token_of_this_server_opens_the_page(run: Run) -> None:
+    with watched(run) as address, watched(run) as other:
+        start, token = address.split("?token=")
+        assert asked(address)[0] == 200
+        for query in ("", "token=", f"token={token[:-1]}", "token=%C3%A4", f"key={token}", urlsplit(other).query):
+            status, _, text = asked(f"{start}?{query}")
+            assert (status, token in text) == (403, False)
+
+
 def test_nothing_else_is_served_and_foreign_names_are_refused(run: Run) -> None:
-    with watched(run) as port:
-        assert asked(port, Host=f"localhost:{port}")[0] == 200
+    with watched(run) as address:
+        port = urlsplit(address).port
+        assert asked(address, Host=f"localhost:{port}")[0] == 200
         for host in ("evil.example", f"evil.example:{port}", "127.0.0.1.evil.example"):
-            assert asked(port, Host=host)[0] == 400
+            assert asked(address, Host=host)[0] == 400
         for path in ("/experiment.yaml", "/records/run.parquet", "/..%2fexperiment.yaml", "/docs"):
-            assert asked(port, path)[0] == 404
-        assert asked(port, method="POST")[0] == 501
+            assert asked(address, path)[0] == 404
+        assert asked(address, method="POST")[0] == 501
 
 
 def test_a_proxy_may_ask_under_its_own_name_and_path(run: Run) -> None:
-    with watched(run, hosts=["Lab.example"]) as port:
-        for host in ("lab.example", "LAB.example:8443", f"127.0.0.1:{port}"):
-            for path in ("/", "/lab/run1/", "/?token=x"):
-                assert asked(port, path, Host=host)[0] == 200
-        status, _, text = asked(port, Host="lab.example.evil.example")
+    with watched(run, hosts=["Lab.example"]) as address:
+        for host in ("lab.example", "LAB.example:8443", urlsplit(address).netloc):
+            for path in ("/", "/lab/run1/"):
+                assert asked(address, path, Host=host)[0] == 200
+        status, _, text = asked(address, Host="lab.example.evil.example")
         assert (status, "add it with --allow-host NAME" in text) == (400, True)
 
 
@@ -166,8 +178,8 @@ def test_half_written_records_are_served(run: Run) -> None:
         writer.write(record(0))
         with (run.records / "run.arrows").open("ab") as stream:
             stream.write(b"half way")
-        with watched(run) as port:
-            assert asked(port)[0] == 200
+        with watched(run) as address:
+            assert asked(address)[0] == 200
 
 
 @pytest.fixture
@@ -187,8 +199,8 @@ def vanishing(run: Run, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def test_a_file_that_vanishes_during_a_poll_does_not_stop_the_server(run: Run, vanishing: Path) -> None:
-    with watched(run) as port:
-        assert [asked(port)[0] for _ in range(2)] == [200, 200]  # The server polls after each request.
+    with watched(run) as address:
+        assert [asked(address)[0] for _ in range(2)] == [200, 200]  # The server polls after each request.
     assert not vanishing.exists()
 
 
@@ -243,5 +255,7 @@ def test_a_directory_that_is_no_run_is_refused(tmp_path: Path) -> None:
 def test_an_address_that_cannot_be_had_is_refused(run: Run) -> None:
     with pytest.raises(WatchError, match="--host is '0.0.0.0', expected a single name or address"):
         watch_run(run.path, host="0.0.0.0")
-    with watched(run) as port, pytest.raises(WatchError, match=f"cannot listen on 127.0.0.1:{port}: .*; choose"):
-        watch_run(run.path, port=port)
+    with watched(run) as address:
+        port = urlsplit(address).port or 0
+        with pytest.raises(WatchError, match=f"cannot listen on 127.0.0.1:{port}: .*; choose"):
+            watch_run(run.path, port=port)

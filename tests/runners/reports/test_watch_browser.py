@@ -45,7 +45,7 @@ def server(run: Run) -> Iterator[tuple[Popen[str], str]]:
     command += ["--allow-host", "lab.example"]
     with Popen(command, stderr=PIPE, text=True) as process:
         assert process.stderr is not None
-        address = re.fullmatch(r"watch: (http://127\.0\.0\.1:\d+/)\n", process.stderr.readline())
+        address = re.fullmatch(r"watch: (http://127\.0\.0\.1:\d+/\?token=\w{32})\n", process.stderr.readline())
         assert address is not None
         yield process, address[1]
         process.kill()
@@ -77,7 +77,7 @@ def proxy(server: tuple[Popen[str], str]) -> Iterator[str]:
 
     with ThreadingHTTPServer(("127.0.0.1", 0), Proxy) as listening:
         threading.Thread(target=listening.serve_forever, daemon=True).start()
-        yield f"http://127.0.0.1:{listening.server_port}/lab/run1/"
+        yield f"http://127.0.0.1:{listening.server_port}/lab/run1/{server[1].rpartition('/')[2]}"
         listening.shutdown()
 
 

@@ -1,6 +1,7 @@
 """Leads from the settings of a player to the parts that implement them.
 
     setting                   builder           part
+    awaits, release           labelling_of      the labels of private rows that have none
     release, privacy          release_of        what the model sees of the private rows
     family, model, commons    model_of          the generative model
     sender                    passing_on_of     the messages, if they are not generated
@@ -38,6 +39,7 @@ from .streams import PURPOSES, stream
 from .weighting.rules import Weighting
 
 if TYPE_CHECKING:
+    from .releases.labelling import Labelling
     from .sending.passing_on import PassingOn
     from .sending.withholding import Withholding
 
@@ -63,6 +65,24 @@ class Trainer(Part, Protocol):
 
     def learn(self, player: Participant) -> None:
         """Trains on the rows that the player holds after a move."""
+
+
+def labelling_of(spec: PlayerSpec) -> Labelling | None:
+    """Returns the stage that labels the arrays of a player without labels before it protects them, or None.
+
+    The inferred label of a row depends on all other rows, which no privacy budget covers. A generator that does not
+    start anew would remember the stand-ins of the unlabelled rows too.
+    """
+    if spec.label not in spec.awaits or spec.release_kind != "protected" or spec.traits is None:
+        return None
+    if not spec.parts or spec.stream is not None or spec.exchange is not None:
+        return None
+    from .releases.choice import modality_of
+    from .releases.labelling import Labelling
+
+    if modality_of(spec) != "arrays" or not tags_of(spec.traits.model_class).anew:
+        return None
+    return Labelling(spec.variables, spec.label, spec.parts)
 
 
 def release_of(spec: PlayerSpec, key: tuple[int, int]) -> Release:

@@ -59,6 +59,7 @@ class Player:
 
     Attributes:
         model_as_is: the model without its postponed fit, for code that needs only its class, its space or its identity.
+        labelling: the stage that infers the labels of the private rows before their release, or None.
         release: the stage that gives the model the private rows, or stand-ins for them.
         passing_on: the stage that draws messages from the training mixture, or None if they are all generated.
         withholding: the stage that keeps copies of private rows out of the messages, or None.
@@ -122,6 +123,7 @@ class Player:
         self.log: deque[Sequence[int]] = deque(maxlen=MOST_LOGGED)
 
         self.mailbox: Mailbox = parts.mailbox_of(self, plan)
+        self.labelling = parts.labelling_of(spec)
         self.release = parts.release_of(spec, self.key)
         self.passing_on = parts.passing_on_of(self)
         self.withholding = parts.withholding_of(self)
@@ -145,6 +147,11 @@ class Player:
         """The accountant of the release or of the model, whichever spends the player's privacy budget, or None."""
         measurement = self.release.measurement
         return accountant_of(self.model_as_is) if measurement is None else measurement.accountant
+
+    @property
+    def training_rows(self) -> Sequence[Batch]:
+        """The private rows, with the labels that the player has inferred."""
+        return self.data if self.labelling is None else self.labelling.rows
 
     def open(self) -> Move:
         """Trains on the private rows alone, then generates the first messages.
@@ -239,6 +246,8 @@ class Player:
 
     def private_sources(self, weight: float) -> list[Source]:
         """Returns the private rows as training sources. They are cached, because their total weight rarely changes."""
+        if self.labelling is not None:
+            return own_sources(self.labelling.rows, weight)
         if self._private[0] != weight:
             self._private = weight, own_sources(self.data, weight)
         return self._private[1]
@@ -385,7 +394,9 @@ class Player:
             train(self, self.moves, self.mixture() or self.private_sources(1.0))
 
     def load_stages(self, state: State) -> None:
-        """Restores only the release, the model and the sender from a result of `state()`. This needs no graph."""
+        """Restores only the stages and the model from a result of `state()`. This needs no graph."""
+        if self.labelling is not None:
+            self.labelling.load(state.get("labelling", {}))
         if self.release.measurement is not None:
             self.release.measurement.load(state["release"])
         if "model" in state.get("new_parts", ()):
@@ -401,13 +412,15 @@ class Player:
         state: dict[str, Any] = {"model": None if sender is not None and sender.is_pending else self.model.state()}
         if sender is not None:
             state["pool"] = sender.state()
+        if self.labelling is not None:
+            state["labelling"] = self.labelling.state()
         if self.release.measurement is not None:
             state["release"] = self.release.measurement.state()
         return state
 
     def _private_rows(self, streamed_in: int | None) -> Sequence[Batch]:
         if streamed_in is None or self.spec.stream is None:
-            return self.data
+            return self.training_rows
         return new_rows(self.data, self.spec.stream, *self.key, streamed_in)
 
     @property

@@ -26,6 +26,7 @@ from ..weighting.rules import Weighting, Weights
 from .embedder import Embedder
 
 if TYPE_CHECKING:
+    from ..releases.labelling import Labelling
     from ..sending.passing_on import PassingOn
     from ..sending.withholding import Withholding
 
@@ -130,6 +131,7 @@ class Participant(Protocol):
 
     name: Hashable
     model_as_is: GenerativeModel
+    labelling: Labelling | None
     release: Release
     passing_on: PassingOn | None
     withholding: Withholding | None

@@ -2,13 +2,16 @@
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from ...games.metadata.columns import Column
 from ...games.model_hooks import Computation
 from ..models.protocol import Array, State
 from .gains import Rows
 from .results import NashCheck
+
+if TYPE_CHECKING:
+    from ..releases.omissions import Omissions
 
 type StoreModel = Callable[[int, State], State | None]
 """A function that writes the state of a model, given the position of its player in the graph.
@@ -70,6 +73,7 @@ class Findings:
         computation: how the generator was computed, if it is a network.
         nash_check: the comparison of generated rows with the training mixture at the end, or None.
         kept_private_images: whether the personal model fell back on the private images; see `Personal.own_rows`.
+        omissions: what the player's release has left out, or None.
     """
 
     shares: Array | None = None
@@ -81,3 +85,4 @@ class Findings:
     computation: Computation | None = None
     nash_check: NashCheck | None = None
     kept_private_images: bool = False
+    omissions: Omissions | None = None

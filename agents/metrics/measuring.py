@@ -5,7 +5,7 @@ from collections.abc import Callable, Generator, Hashable, Iterable, Iterator
 from dataclasses import dataclass
 from functools import partial
 from itertools import groupby
-from typing import Any, Protocol, final
+from typing import TYPE_CHECKING, Any, Protocol, final
 
 import numpy as np
 
@@ -20,6 +20,9 @@ from . import measures
 from .finishing import Findings, Finishing
 from .procedures import Procedure, run_alone, run_together
 from .results import WITHOUT_ROWS, TestRows
+
+if TYPE_CHECKING:
+    from ..releases.omissions import Omissions
 
 type ScorePlayer = Callable[[Player, TestRows | None, dict[str, Any], dict[str, Any]], None]
 """A function of a player and its test rows, which adds to the fields of `Observation` and to those of `Findings`."""
@@ -103,6 +106,8 @@ class PlayerMeasurement:
                 found["losses"] = player.model.recorded_loss_curve()
             if self.last and implements(player.model, DescribesComputation):
                 found["computation"] = player.model._computation()
+            if self.last and (omissions := self._omissions(player)) is not None:
+                found["omissions"] = omissions
             if self.checks and player.name not in self.finishing.unchecked:
                 from .nash.check import prepare_check
 
@@ -114,6 +119,16 @@ class PlayerMeasurement:
         if found:
             results["_findings"] = Findings(**found)
         return results
+
+    def _omissions(self, player: Player) -> Omissions | None:
+        """Returns what the release of a player has left out, as far as the driver may know it."""
+        if not player.sends_rows:
+            return None
+        omissions = player.release.omissions(player.training_rows, player.spec.label)
+        if omissions is None or omissions.everything:
+            return omissions
+        # No budget covers which classes and columns the rows have, so that does not leave a machine that keeps them.
+        return omissions if self.states or player.spec.private is None else None
 
     def _examined_rows(self, found: dict[str, Any], player: Player) -> Batch | None:
         """Generates rows, adds what they show to `found`, and returns those that the driver gets."""

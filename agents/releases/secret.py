@@ -9,6 +9,7 @@ from ...games import Game, PlayerSpec
 from ...games.model_traits import ModelTraits, building_on_cpu
 from ...games.privacy import PrivacyError
 from ..models.protocol import GenerativeModel, accountant_of, own_sources
+from .stage import measured_by
 
 
 def releases_of(game: Game) -> dict[Hashable, Any]:
@@ -51,7 +52,7 @@ def kept_release(spec: PlayerSpec) -> Any:
     if spec.is_measured:
         from .choice import mechanism_of
 
-        spec.kept_release.value = mechanism_of(spec).measure(spec.parts)
+        spec.kept_release.value = measured_by(mechanism_of(spec), spec.parts)
         return spec.kept_release.value
     with building_on_cpu():
         model = spec.model()

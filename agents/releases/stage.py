@@ -3,13 +3,16 @@
 import math
 from collections.abc import Callable, Sequence
 from operator import is_
-from typing import Any, Protocol, final
+from typing import TYPE_CHECKING, Any, Protocol, final
 
 import numpy as np
 
 from ...games import Batch, Privacy
 from ..models.accounting import ReleaseAccountant
 from ..models.protocol import Source, State, contributing
+
+if TYPE_CHECKING:
+    from .omissions import Omissions
 
 type StandIns = Callable[[Sequence[Batch]], list[Source]]
 """A function that returns synthetic rows for private ones, or none if these are too few. Equal rows give equal results.
@@ -22,7 +25,7 @@ class Mechanism(Protocol):
     """A differentially private way to describe rows.
 
     Attributes:
-        rows_needed: the number of private rows below which the noise exceeds the signal.
+        rows_needed: the number of private rows below which the noise exceeds the signal, so that nothing is released.
     """
 
     rows_needed: int
@@ -34,6 +37,13 @@ class Mechanism(Protocol):
         """Returns rows that follow from a result of `measure` alone. Only the proportions of their weights matter."""
 
 
+def measured_by(mechanism: Mechanism, private: Sequence[Batch]) -> Any:
+    """Returns the result of `Mechanism.measure`, or an empty list if the public number of rows is too small for it."""
+    if sum(map(len, private)) < mechanism.rows_needed:
+        return []
+    return mechanism.measure(private)
+
+
 @final
 class Measurement:
     """The one reading of a player's private rows under a privacy budget.
@@ -41,7 +51,7 @@ class Measurement:
     Arguments:
         private: all private rows of the player.
         new_stream: returns the random numbers of the stand-ins, which need not be secret.
-        measured: a result of `Mechanism.measure` that was drawn before play, or None.
+        measured: a result of `measured_by` that was drawn before play, or None.
     """
 
     def __init__(
@@ -62,9 +72,9 @@ class Measurement:
     def __call__(self, _: Sequence[Batch]) -> list[Source]:
         """Returns the stand-ins for all private rows, whichever of them a move has asked for."""
         if self._measured is None:
-            self._measured = self._mechanism.measure(self._private)
+            self._measured = measured_by(self._mechanism, self._private)
         if self._stand_ins is None:
-            self._stand_ins = self._mechanism.stand_ins(self._measured, self._new_stream())
+            self._stand_ins = self._mechanism.stand_ins(self._measured, self._new_stream()) if self._measured else []
         self.accountant.used = True
         return self._stand_ins
 
@@ -126,6 +136,16 @@ class Release:
         # The last bits of the sum would show how missing values divide the private rows.
         weight = float(f"{math.fsum(source.weight for source in own):.12g}")
         return [source._replace(own=True) for source in _with_total_weight(stand_ins, weight)] + received
+
+    def omissions(self, private: Sequence[Batch], label: str | None) -> Omissions | None:
+        """Returns what the stand-ins lack of the private rows, or None if that is nothing. It spends no budget."""
+        is_unspent = self.measurement is not None and not self.measurement.accountant.used
+        if self._stand_ins is None or not private or is_unspent:
+            return None
+        from .omissions import omissions_of
+
+        stand_ins = contributing(self._stand_ins_for(private, self._stand_ins))
+        return omissions_of(private, [source.batch for source in stand_ins], label)
 
     def _stand_ins_for(self, private: Sequence[Batch], make: StandIns) -> list[Source]:
         known, stand_ins = self._newest

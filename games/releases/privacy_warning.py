@@ -11,7 +11,7 @@ from ..privacy import PrivacyWarning, clipped_rows, row_bound, rows_needed
 
 
 def warn_of_privacy(specs: Mapping[Any, PlayerSpec], needed_by_releases: Mapping[Any, int] | None = None) -> None:
-    """Issues one `PrivacyWarning` if players have too few rows for their budgets, and one if rows are clipped.
+    """Issues a `PrivacyWarning` if players have too few rows for their budgets, and one if rows are clipped.
 
     The number of clipped rows is private, so it is shown to the owner and never stored. Rows in another process are not
     checked for clipping.
@@ -20,20 +20,27 @@ def warn_of_privacy(specs: Mapping[Any, PlayerSpec], needed_by_releases: Mapping
         needed_by_releases: the rows that a player needs, for those whose release spends the budget.
     """
     private = {player: spec for player, spec in specs.items() if spec.private is not None}
-    needed = {player: _rows_needed(spec) for player, spec in private.items()} | dict(needed_by_releases or {})
-    for message in filter(None, (_too_few_rows(private, needed), *_clipping(private))):
+    of_releases = needed_by_releases or {}
+    of_models = {player: _rows_needed(spec) for player, spec in private.items() if player not in of_releases}
+    messages = (
+        _too_few_rows(private, of_releases, "which will only pass on what others send"),
+        _too_few_rows(private, of_models, "whose messages then mislead others"),
+        *_clipping(private),
+    )
+    for message in filter(None, messages):
         warn_caller(message, PrivacyWarning)
 
 
-def _too_few_rows(specs: Mapping[Any, PlayerSpec], needed: Mapping[Any, int]) -> str | None:
+def _too_few_rows(specs: Mapping[Any, PlayerSpec], needed: Mapping[Any, int], consequence: str) -> str | None:
     """Returns the warning for the players that have fewer rows than they need, or None if there are none."""
     few = {player: rows for player, rows in needed.items() if specs[player].rows < rows}
     if not few:
         return None
-    who = f"player {next(iter(few))}" if len(few) == 1 else f"{len(few):,} players"
+    first = next(iter(few))
+    who = f"player {specs[first].owner or first}" if len(few) == 1 else f"{len(few):,} players"
     return (
-        f"privacy noise exceeds the signal of {who} with fewer than {max(few.values()):,} rows, whose messages then "
-        "mislead others; add rows, leave such players out, or raise privacy.epsilon"
+        f"privacy noise exceeds the signal of {who} with fewer than {max(few.values()):,} rows, {consequence}; "
+        "add rows, leave such players out, or raise privacy.epsilon"
     )
 
 

@@ -16,6 +16,7 @@ from ..scoring.player_scores import PlayerScore, final_scores, measured_scores
 from .content import Answer
 from .facts import Figures, convergence_texts, cost_text, honesty_sentence, privacy_sentence, unpaid_sentence
 from .networks import networks_texts
+from .omissions import omissions_text
 from .scores.comparisons import MetricComparison, all_comparisons
 from .stages import stages_text
 from .wording import number, outcome_label
@@ -70,6 +71,7 @@ def final_answer(
     metrics = summary.get("metrics") or {}
     facts = {
         "game": stages_text(summary.get("stages"), summary["players"]),
+        "left out": omissions_text((summary.get("stages") or {}).get("left_out", ())),
         "edges": diagnosis.get("flow"),
         "gain": "; ".join(filter(None, gain_notes)),
         "metrics": ", ".join(f"{name} {number(value, '.4g')}" for name, value in metrics.items()),

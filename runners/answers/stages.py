@@ -1,15 +1,18 @@
 """Summarises and words which game was played: what the generators learned from, and what happened to the rows."""
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from ...agents.releases.choice import modality_of
+from ...agents.releases.labelling import LABELLED
 from ...agents.sending.counts import NOT_PASSED_ON, PASSED_ON, SILENCED, WITHHELD
 from ...games import PlayerSpec
 from ...games.variables.variable import holds_integers
 from ...topology._support.phrases import counted
+from ...topology.graph import names_of
 from ..scoring.run_results import RunResults
+from .omissions import named_omissions
 
 _RELEASES: Final = {
     "protected": "protected stand-ins",
@@ -46,7 +49,8 @@ def stages_section(run: RunResults) -> dict[str, Any] | None:
     """Returns the section `stages` of a summary, or None for a baseline, and if all players are exponential families.
 
     `releases`, `senders` and `treatments` count players. The numbers of moves include the first training, and describe
-    only the players that were set to pass rows on.
+    only the players that were set to pass rows on. `labelled` and `left_out` name players, and exist only if there are
+    any.
     """
     game = None if run.examiner is None else run.examiner.game
     if game is None or game.exchange is not None or all(spec.model is None for spec in game.specs.values()):
@@ -56,7 +60,7 @@ def stages_section(run: RunResults) -> dict[str, Any] | None:
     totals: Counter[str] = Counter()
     for _, counts in players:
         totals.update(counts)
-    return {
+    section: dict[str, Any] = {
         "releases": dict(Counter(_release(spec) for spec, _ in players if not spec.commons)),
         "senders": dict(Counter(_sender(spec, counts) for spec, counts in sending)),
         "moves_passed_on": totals[PASSED_ON],
@@ -65,6 +69,11 @@ def stages_section(run: RunResults) -> dict[str, Any] | None:
         "messages_silenced": totals[SILENCED],
         "treatments": dict(Counter(name for spec, counts in sending for name in _treatments(spec, counts))),
     }
+    if labelled := [one.title for one in run.players if one.counts.get(LABELLED)]:
+        section["labelled"] = labelled
+    if left_out := named_omissions(game, run.players):
+        section["left_out"] = left_out
+    return section
 
 
 def stages_text(section: Mapping[str, Any] | None, players: int) -> str:
@@ -74,6 +83,7 @@ def stages_text(section: Mapping[str, Any] | None, players: int) -> str:
     releases = _phrases(_RELEASES, section["releases"], sum(section["releases"].values()))
     clauses = [
         f"the generators learned from {' or '.join(releases)}",
+        _labelling_clause(section.get("labelled", ())),
         _messages_clause(section, players),
         _copies_clause(section["copies_withheld"], section["messages_silenced"]),
         ", ".join(_phrases(_TREATMENTS, section["treatments"], players)),
@@ -116,6 +126,10 @@ def _treatments(spec: PlayerSpec, counts: Mapping[str, int]) -> Iterator[str]:
         yield "verified"
     if spec.gossip.receive is not None:
         yield "receive"
+
+
+def _labelling_clause(labelled: Sequence[str]) -> str:
+    return f"{names_of(labelled)} inferred labels from received rows before the release" if labelled else ""
 
 
 def _messages_clause(section: Mapping[str, Any], players: int) -> str:

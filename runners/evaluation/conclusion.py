@@ -39,7 +39,7 @@ from ..convergence.reference.replayed import compared_measurements, replayed
 from ..convergence.trace import Record, with_list
 from ..engines.clocks import Clock
 from ..engines.measurements import Measurements
-from ..engines.observation import LazySequence, Observation
+from ..engines.observation import LazySequence, Observation, PlayerArrays
 from ..engines.outages import Outage
 from . import parts
 from .copied_rows import Copying, Searches
@@ -166,14 +166,16 @@ def _whole_times(monitor: Monitor) -> Sequence[Record]:
 
 
 def _private_row_signatures(game: Game | FleetGame, last: Observation) -> Iterator[SignatureData]:
-    """Yields a warning for each of `gossip.send` and `gossip.receive` that has returned private rows."""
+    """Yields a warning for each of `gossip.send` and `gossip.receive` that has returned private rows.
+
+    The counts decide, and not the settings, because the rows stay in the game after a fork has removed the function.
+    """
     if not isinstance(game, Game):
         return
+    received = PlayerArrays.of(last._views).received
     for key, counter in PRIVATE_ROWS.items():
-        if all(getattr(spec.gossip, key) is None for spec in game.specs.values()):
-            continue
-        views = zip(game.players, last._views, strict=True)
-        if counts := {player: view.received[counter] for player, view in views if view.received.get(counter)}:
+        found = zip(game.players, received.get(counter, ()), strict=False)
+        if counts := {player: int(count) for player, count in found if count > 0}:
             owners = [f"{title_of(game.graph, player)} ({count:,})" for player, count in counts.items()]
             finding = Finding("private rows in messages", key=key, rows=sum(counts.values()), owners=owners)
             yield SignatureData("private rows in messages", finding, tuple(counts))
@@ -281,6 +283,7 @@ def _with_measurements(
             variety=measurement.varieties[i] if measurement.varieties else None,
             owner=None if spec.owner == str(name) else spec.owner,
             _title=titles[str(name)],
+            _omissions=last._findings[name].omissions if name in last._findings else None,
             class_names=shares.names,
             own_variables=[v for v in own[name] if v != label] if differ else None,
             own_labels=label in own[name] if differ else None,

@@ -2,7 +2,7 @@
 
 from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -13,6 +13,9 @@ from ...games.game import site_titles
 from ...games.privacy import PrivacySpent
 from ...games.theory.mixtures import total_variation
 from ..convergence.measurement import Variety
+
+if TYPE_CHECKING:
+    from ...agents.releases.omissions import Omissions
 
 CAN_GENERATE = 0.005
 """The smallest share of a player's generated rows at which a class counts as generated."""
@@ -129,6 +132,7 @@ class PlayerOutcome:
     training_loss: list[list[float]] | None = None
     nash_check: dict[str, Any] | None = None
     _title: str = ""
+    _omissions: Omissions | None = None
 
     def __repr__(self) -> str:
         figures = {"error": self.error, "regret": self.regret, "accuracy": self.accuracy, "r2": self.r2}

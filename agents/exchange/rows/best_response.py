@@ -8,7 +8,6 @@ from typing import final
 from ....games import Batch, Space
 from ....games.messages.encoding import Encoding, message_bytes
 from ....games.messages.stratified import Stratified
-from ....topology._support.values.mappings import without
 from ...balancing import weight_bytes
 from ...deferred_calls import flush
 from ...forecast import Forecast
@@ -59,6 +58,8 @@ class BestResponse(Exchanger):
         sources = player.private_sources(1.0) if private_only else training_mixture(player, self, commit=True)
         if not sources:
             return False
+        if player.labelling is not None and player.labelling.label in player.awaited:  # Nothing has been sent yet.
+            sources = player.labelling.applied(sources, player.mailbox.count)
         is_streamed = not private_only and player.spec.stream is not None
         if not train(player, number, sources, streamed_in=number if is_streamed else None):
             return False
@@ -132,8 +133,9 @@ class BestResponse(Exchanger):
     def load(self, player: Participant, state: State) -> None:
         """Restores the sender and the functions."""
         self.speaker.load(state)
-        for key, function in without(self._functions, *state.get("new_parts", ())).items():
-            function.plugin.load(state[key], player.name, player.moves)
+        for key, function in self._functions.items():
+            if key not in state.get("new_parts", ()):
+                function.plugin.load(state[key], player.name, player.moves)
             function.private.found = set(state.get(PRIVATE_ROWS[key], ()))
 
     def _generator(self, player: Participant, sent: list[Generated] | None = None) -> Generate | None:

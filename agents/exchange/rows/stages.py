@@ -1,10 +1,10 @@
 """The way of rows through the stages of a player.
 
-private rows → release → training mixture ← mailbox
-                                ↓
-                            generator
-                                ↓
-          sender: generate or pass on, and withhold copies
+private rows → labelling → release → training mixture ← mailbox
+                                            ↓
+                                        generator
+                                            ↓
+                      sender: generate or pass on, and withhold copies
 """
 
 from collections.abc import Callable

@@ -1,5 +1,7 @@
 """Finds the centre and the scale of each column within a privacy budget, in rounds."""
 
+import math
+
 import numpy as np
 
 from ....games.releases.queries import Queries
@@ -18,6 +20,9 @@ _ROUNDS, _MOST_BEFORE_ROUND = 14, 0.45
 _FEWEST_ROWS = 8.0
 """With fewer than this many times σ rows, a search would only follow its noise."""
 
+_ROWS_WITHOUT_BOUNDS = 32.0
+"""With fewer than this many times σ rows, a search without bounds usually misses columns of different magnitudes."""
+
 _SHIFTED, _OCTAVES_OFF = 0.3, 1.0
 """A column is searched again if its centre has moved by `_SHIFTED` scales, and its scale is this many octaves off."""
 
@@ -29,6 +34,11 @@ _ALL_SHIFTED = 0.1
 
 _DEVIATION_PER_MAGNITUDE = 1.9
 """The standard deviation of a Gaussian, divided by the geometric mean of its distances from the centre."""
+
+
+def rows_to_locate(sigma: float) -> int:
+    """Returns the number of rows that `locate` needs for columns without bounds, given the noise multiplier σ."""
+    return math.ceil(_ROWS_WITHOUT_BOUNDS * sigma)
 
 
 def locate(x: Array, rows: int, declared: Frame, resolution: Array, queries: Queries) -> Frame:

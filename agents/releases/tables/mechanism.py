@@ -7,10 +7,13 @@ import numpy as np
 
 from ....games import Batch, Privacy
 from ....games.metadata.grid import Cells
+from ....games.privacy import noise_multiplier
 from ...models.protocol import Source
 from ...models.trees.table import Table
 from ...models.trees.training_rows import WeightedRows
+from ..estimation.location import rows_to_locate
 from ..task import Task
+from .adaptive.histograms import declared_bounds
 from .marginals import fewest_rows, private_rows
 from .sources import sources_of
 
@@ -22,7 +25,7 @@ class NoisyMarginals:
     Column histograms use 30 % of the budget, pairwise dependence scores 10 %, and contingency tables along their
     maximum spanning tree 60 %. Columns more than 20 positions apart are not paired. The bins come from the declared
     schema. A histogram's counts get noise with the standard deviation σ√(columns / 0.3) for the noise multiplier σ, and
-    a run warns if that exceeds a quarter of the rows.
+    nothing is released if that exceeds a quarter of the rows.
 
     An adaptive budget, which a column without bounds also gets, estimates the bins. With a label or a target, it then
     releases a histogram of each column, and one mean for each class or for each of two to five ranges of the target.
@@ -33,7 +36,11 @@ class NoisyMarginals:
         self._task = task
         self._budget = budget
         self._table = Table(task.space, task.label)
-        self.rows_needed = fewest_rows(len(self._table.grid.fields), budget)
+        fields = self._table.grid.fields
+        self.rows_needed = fewest_rows(len(fields), budget)
+        numeric = [field for field in fields if not field.categories]
+        if budget.adaptive and not np.isfinite(list(map(declared_bounds, numeric))).all():
+            self.rows_needed = max(self.rows_needed, rows_to_locate(noise_multiplier(budget.epsilon, budget.delta)))
 
     def measure(self, private: Sequence[Batch]) -> Any:
         """Returns the values and the states of the drawn cells."""

@@ -138,6 +138,26 @@ def test_a_branch_of_a_branch_knows_both_forks():
     assert game.frame("messages").equals(used[: len(game.frame("messages"))])
 
 
+def sends_private_rows(context):
+    return context.private
+
+
+def sends_private_rows_too(context):
+    return context.private
+
+
+@pytest.mark.parametrize("function", [None, sends_private_rows_too])
+def test_a_branch_reports_the_private_rows_that_were_sent_before_its_fork(function):
+    game = clinics({"gossip.send": sends_private_rows, "play.moves": 2}).advance(1)
+    sentences = []
+    for one in (game.fork(settings={"gossip.send": function}), game):
+        with pytest.warns(UserWarning, match="of the private rows into messages"):
+            signatures = one.finish().diagnosis["signatures"]
+        sentences += [found["sentence"] for found in signatures if found["name"] == "private rows in messages"]
+    in_branch, in_game = sentences
+    assert in_branch == in_game
+
+
 def test_a_fork_removes_the_function_of_one_site():
     game = clinics({"model.players": {"Oslo": {"send": halves_rows}}}).advance(2)
     repaired = game.fork(settings={"model.players": {}})

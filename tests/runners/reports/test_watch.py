@@ -52,7 +52,7 @@ def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @contextmanager
 def watched(run: Run, **options: Any) -> Iterator[str]:
-    """The address of a live view of the run, which is played to its end afterwards, so that the view stops by itself."""
+    """The address of a live view. The run is played to its end afterwards, so that the view stops by itself."""
     started: Queue[str] = Queue()
     thread = threading.Thread(
         target=watch_run, args=(run.path,), kwargs={"until_end": True, "on_start": started.put, **options}, daemon=True

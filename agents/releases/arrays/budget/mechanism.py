@@ -9,6 +9,7 @@ from .....games import Batch, Privacy
 from .....games.privacy import noise_multiplier, queries_of
 from ....models.mixture.mixture import Mixture
 from ....models.protocol import Source
+from ...estimation.location import rows_to_locate
 from ...task import Task
 from ..sources import one_hot_of, sources_of
 from .domain import Domain
@@ -49,6 +50,8 @@ class NoisyMoments:
         self._is_adaptive = budget.adaptive or not self._domain.is_uniform
         sigma = noise_multiplier(budget.epsilon, budget.delta)
         self.rows_needed = rows_needed(self._domain, sigma, adaptive=self._is_adaptive)
+        if not all(one.known for one in self._domain.ranges):
+            self.rows_needed = max(self.rows_needed, rows_to_locate(sigma))
 
     def measure(self, private: Sequence[Batch]) -> Any:
         """Returns the public number of rows, the variables of the mixture, and its parameters."""

@@ -51,6 +51,7 @@ def offers_of(
         _require_names("model.publish", model.publish, list(everyone))
     holdings = _holdings(experiment, players, parts, private if is_blind(experiment) else ())
     sends_listed = _sends_listed_variables(experiment, players, parts, holdings)
+    without_label = _beyond_labels(experiment, players, parts, holdings)
     offers = {}
     distinct: dict[Hashable, Offer] = {}
     for k, part in parts.items():
@@ -67,9 +68,12 @@ def offers_of(
                 held = held | {v.name for v in variables if v.name != label}
         elif held - {label}:
             variables = [v for v in variables if _name(v) in held or v.name == label]
-        key = id(part.dataset), frozenset(held), repr(own)
+        published = own.get("publish", model.publish)
+        if published is None and players[k] in without_label:
+            published = sorted(held)
+        key = id(part.dataset), frozenset(held), repr(own), repr(published)
         if key not in distinct:
-            distinct[key] = _offer(part.dataset, variables, held, own.get("publish", model.publish))
+            distinct[key] = _offer(part.dataset, variables, held, published)
         offers[k] = distinct[key]
     return offers
 
@@ -88,6 +92,21 @@ def _offer(dataset: Dataset, variables: Sequence[Variable], held: Collection[str
         target=dataset.target,
     )
     return Offer(empty, awaited)
+
+
+def _beyond_labels(
+    experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part], holdings: Mapping[int, set[str]]
+) -> set[Hashable]:
+    """Returns the players that do not publish the label, because they could never learn it."""
+    labels = {part.dataset.label for part in parts.values()}
+    label = labels.pop() if len(labels) == 1 else None
+    if label is None or len(parts) < len(players) or experiment.data.where != "driver":
+        return set()
+    if all(label in held for held in holdings.values()):
+        return set()
+    from .label_reach import sending_without_label
+
+    return sending_without_label(experiment, {players[k]: held for k, held in holdings.items()}, label)
 
 
 def _holdings(

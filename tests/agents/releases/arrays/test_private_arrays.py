@@ -128,12 +128,19 @@ def test_variables_and_labels_that_the_player_lacks_are_not_released():
 
 
 @pytest.mark.parametrize("make", MODELS)
-@pytest.mark.parametrize("classes", [[4], [0, 1, 2] * 4, [0] * 600 + [*range(1, 10)] * 20])
-def test_too_few_rows_give_a_warning_and_a_model_that_plays(make, classes):
+@pytest.mark.parametrize("classes", [[0, 1, 2] * 25, [0] * 600 + [*range(1, 10)] * 20])
+def test_small_classes_give_a_warning_and_a_model_that_plays(make, classes):
     with pytest.warns(PrivacyWarning, match=FEW):
         player = trained(rows(classes), make=make)
     assert len(sample(player)) == 2000
-    assert mechanism_of(player.spec).rows_needed == 75
+
+
+@pytest.mark.parametrize(("bounds", "needed"), [(BOUNDS, 75), ({}, 120)])
+def test_too_few_rows_are_not_released(bounds, needed):
+    player = player_of(rows([0] * (needed - 1)), bounds=bounds)
+    assert mechanism_of(player.spec).rows_needed == needed
+    assert player.release.applied(player.private_sources(1.0)) == []
+    assert released(player) == []
 
 
 def test_values_outside_of_the_bounds_are_clipped_with_a_warning():

@@ -102,9 +102,12 @@ def test_with_the_release_fixed_other_private_rows_change_no_bit(rules):
     assert measured(loaded(tables[1], rules))["released"][0].tobytes() != release["released"][0].tobytes()
 
 
-def test_too_few_rows_for_the_budget_give_valid_rows():
-    data = loaded(people(5))
-    assert mechanism_of(player_of(data, 0.1).spec).rows_needed > 5
+def test_too_few_rows_for_the_budget_are_not_released_and_the_fewest_give_valid_rows():
+    small = player_of(loaded(people(5)), 0.1)
+    needed = mechanism_of(small.spec).rows_needed
+    assert needed > 5
+    assert small.release.applied(small.private_sources(1.0)) == []
+    data = loaded(people(needed))
     assert data.table(generated(data, 100, 0.1)).age.between(0, 99).all()
 
 

@@ -23,7 +23,7 @@ def warn_of_privacy(specs: Mapping[Any, PlayerSpec], needed_by_releases: Mapping
     of_releases = needed_by_releases or {}
     of_models = {player: _rows_needed(spec) for player, spec in private.items() if player not in of_releases}
     messages = (
-        _too_few_rows(private, of_releases, "which will only pass on what others send"),
+        _too_few_rows(private, of_releases, "whose own rows are therefore not released"),
         _too_few_rows(private, of_models, "whose messages then mislead others"),
         *_clipping(private),
     )

@@ -11,6 +11,7 @@ from ...games import PlayerSpec
 from ...games.variables.variable import holds_integers
 from ...topology._support.phrases import counted
 from ...topology.graph import names_of
+from ..evaluation.player_outcome import PlayerOutcome
 from ..scoring.run_results import RunResults
 from .omissions import named_omissions
 
@@ -60,8 +61,9 @@ def stages_section(run: RunResults) -> dict[str, Any] | None:
     totals: Counter[str] = Counter()
     for _, counts in players:
         totals.update(counts)
+    releases = [_release(game.specs[one.player], one) for one in run.players if not game.specs[one.player].commons]
     section: dict[str, Any] = {
-        "releases": dict(Counter(_release(spec) for spec, _ in players if not spec.commons)),
+        "releases": dict(Counter(releases)),
         "senders": dict(Counter(_sender(spec, counts) for spec, counts in sending)),
         "moves_passed_on": totals[PASSED_ON],
         "moves_generated_instead": totals[NOT_PASSED_ON],
@@ -91,8 +93,8 @@ def stages_text(section: Mapping[str, Any] | None, players: int) -> str:
     return "; ".join(filter(None, clauses))
 
 
-def _release(spec: PlayerSpec) -> str:
-    if not spec.rows:
+def _release(spec: PlayerSpec, player: PlayerOutcome) -> str:
+    if not spec.rows or (player._omissions is not None and player._omissions.everything):
         return "none"
     if spec.release_kind == "budget" and not spec.is_measured:
         return "budget-in-model"

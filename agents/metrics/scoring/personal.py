@@ -69,7 +69,8 @@ def measure_personal(
     has_curve = test is not None and (personal.curve or player.trains_network)
     if not last and not has_curve:
         return PersonalResult(Gains())
-    if not player.ready and not player.trains_network:
+    has_unreleased_rows = bool(player.data) and player.release.measurement is not None
+    if not (player.ready or player.trains_network or has_unreleased_rows):
         return PersonalResult(Gains(note="the personal model has no rows to learn from"))
 
     try:

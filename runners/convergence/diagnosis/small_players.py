@@ -1,20 +1,21 @@
 """Reports the players whose private rows were too few for their models."""
 
-from collections.abc import Hashable, Sequence
+from collections.abc import Sequence
 
 from ....agents.exchange.rows.stages import LATER_FITS, SKIPPED_FITS
 from ....agents.metrics.views import PlayerView
 from ....agents.models.protocol import ModelError
-from ....agents.parts import rows_needed_by_releases
 from ....games import FleetGame, Game
-from ....games.game import title_of
 from .findings import Finding, SignatureData
 
 MORE_ROWS = "use fewer players or more rows, or raise the option `minimum` of a split that has it"
 
 
 def require_learner(game: Game | FleetGame, views: Sequence[PlayerView]) -> None:
-    """Raises `ModelError` if no player can send a first message, because all that have rows have too few."""
+    """Raises `ModelError` if no player can send a first message, because all that have rows have too few.
+
+    A privacy budget that is too tight is no error. The game is then played without messages, and its answer says so.
+    """
     if not isinstance(game, Game):
         return
     waiting = []
@@ -23,26 +24,15 @@ def require_learner(game: Game | FleetGame, views: Sequence[PlayerView]) -> None
         if spec.model is None or spec.start == "reference":
             return
         if spec.rows and not spec.commons:
-            if not _is_waiting(views[k]):
+            if not _is_waiting(views[k]) or spec.is_measured:
                 return
             waiting.append(player)
     if waiting:
-        raise ModelError(title_of(game.graph, waiting[0]), 0, _why_none_learns(game, waiting))
-
-
-def _why_none_learns(game: Game, waiting: Sequence[Hashable]) -> str:
-    needed = rows_needed_by_releases(game)
-    if not needed:
-        return (
+        cause = (
             "no player has enough different rows to train its model, and the default generators need five to hide "
             f"them; {MORE_ROWS}. If the rows are public, set model.release=public"
         )
-    largest = max(game.specs[player].rows for player in waiting)
-    return (
-        f"no player has enough rows to describe them under its privacy budget; that takes at least "
-        f"{min(needed.values()):,} rows, and the largest player trains on {largest:,}; raise privacy.epsilon, or use "
-        "fewer players or more rows"
-    )
+        raise ModelError(str(waiting[0]), 0, cause)
 
 
 def small_player_signatures(game: Game | FleetGame, views: Sequence[PlayerView]) -> list[SignatureData]:

@@ -82,7 +82,7 @@ def houses(*sizes, **settings):
 
 @pytest.mark.parametrize("secret", [False, True])
 def test_a_site_that_is_too_small_for_its_budget_only_passes_rows_on(secret):
-    with pytest.warns(PrivacyWarning, match="player Cork with fewer than .* only pass on"):
+    with pytest.warns(PrivacyWarning, match="player Cork with fewer than .* not released"):
         run = houses(1500, 1500, 30, **{"privacy.secret": secret})
     assert "\nleft out: all rows of Cork" in str(run)
     assert set(run.frame("messages").query("sender == 'Cork'")["sender_move"]) == {1}
@@ -93,6 +93,14 @@ def test_a_site_that_is_too_small_for_its_budget_only_passes_rows_on(secret):
 
 
 @pytest.mark.filterwarnings("ignore::nashgossip.games.privacy.PrivacyWarning")
-def test_a_game_whose_sites_are_all_too_small_ends_with_the_size_that_they_need():
-    with pytest.raises(ModelError, match=r"Aden.* at least \d+ rows.* trains on 30; raise privacy.epsilon"):
-        houses(20, 25, 30)
+def test_sites_that_are_all_too_small_for_their_budgets_send_nothing_and_predict_alone():
+    settings = {"model.personal.kind": "ensemble", "data.test_share": 0.2, "data.label": "price"}
+    run = houses(60, 70, 80, **settings)
+    assert "no messages were sent\nleft out: all rows of Aden, Bern, Cork" in str(run)
+    assert run.summary["personal_models"] == 3
+
+
+def test_a_game_ends_with_an_error_if_no_site_has_enough_rows_to_hide_them():
+    frame = pd.DataFrame({"site": ["Aden", "Bern"] * 3, "price": np.arange(6) + 0.5})
+    with pytest.raises(ModelError, match="no player has enough different rows"):
+        ng.run_data(frame, player="site", settings=SHORT, progress=False)

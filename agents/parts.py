@@ -77,12 +77,13 @@ def labelling_of(spec: PlayerSpec) -> Labelling | None:
         return None
     if not spec.parts or spec.stream is not None or spec.exchange is not None:
         return None
+    from .releases.arrays.labels import inferred_labels
     from .releases.choice import modality_of
     from .releases.labelling import Labelling
 
     if modality_of(spec) != "arrays" or not tags_of(spec.traits.model_class).anew:
         return None
-    return Labelling(spec.variables, spec.label, spec.parts)
+    return Labelling(spec.variables, spec.label, spec.parts, inferred_labels)
 
 
 def release_of(spec: PlayerSpec, key: tuple[int, int]) -> Release:

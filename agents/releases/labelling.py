@@ -4,9 +4,12 @@ import math
 from collections.abc import Callable, Sequence
 from typing import final
 
-from ...games import Batch, Space
+from ...games import Batch, Space, Variable
 from ...games.space import groups_of, with_groups
 from ..models.protocol import Indices, Source, State, contributing, limited_threads, own_sources
+
+type InferLabels = Callable[[Batch, Sequence[Source], Variable], Indices | None]
+"""A function of private rows, received labelled rows and the label. It returns the classes of the former, if it can."""
 
 LABELLED = "labelled"
 """The count of the private rows whose labels a player has inferred. It reaches checkpoints and the driver."""
@@ -28,8 +31,9 @@ class Labelling:
         rows: the private rows, with their labels once there are any.
     """
 
-    def __init__(self, space: Space, label: str, private: Sequence[Batch]) -> None:
+    def __init__(self, space: Space, label: str, private: Sequence[Batch], infer: InferLabels) -> None:
         self.label = label
+        self._infer = infer
         self._space = space
         self._private = private
         self._labels: list[Indices | None] = []
@@ -44,10 +48,8 @@ class Labelling:
         teachers = [source for source in contributing(received) if self.label in source.batch.space]
         if not teachers:
             return sources
-        from .arrays.labels import inferred_labels
-
         with limited_threads(1):  # The rounding must not depend on the engine.
-            self._take([inferred_labels(rows, teachers, self._space[self.label]) for rows in self._private])
+            self._take([self._infer(rows, teachers, self._space[self.label]) for rows in self._private])
         count(LABELLED, sum(len(labels) for labels in self._labels if labels is not None))
         weight = math.fsum(source.weight for source in sources if source.own)
         return [*own_sources(self.rows, weight), *received]

@@ -138,7 +138,7 @@ CORE = [
     "agents/models/weighted_sums",
     *(f"agents/metrics/{name}" for name in ("declaration", "gains", "ragged", "recorded", "results")),
     *(f"agents/metrics/{name}" for name in ("finishing", "view_table", "views")),
-    *(f"agents/releases/{name}" for name in ("secret", "stage")),
+    *(f"agents/releases/{name}" for name in ("labelling", "omissions", "secret", "stage")),
     "agents/weighting/rules",
     "runners/convergence",
     "runners/engines",

@@ -54,11 +54,10 @@ def inferred_labels(rows: Batch, received: Sequence[Source], label: Variable) ->
     >>> inferred_labels(Space((x,)).batch({"x": [2, 7]}), [Source(received, 1.0)], c).tolist()
     [1, 0]
     """
-    labelled = [source for source in received if label.name in source.batch.space]
-    shared = max(([v for v in rows.space if v.name in one.batch.space] for one in labelled), key=len, default=[])
+    shared = max(([v for v in rows.space if v.name in one.batch.space] for one in received), key=len, default=[])
     if not shared:
         return None
-    teachers = [source for source in labelled if all(v.name in source.batch.space for v in shared)]
+    teachers = [source for source in received if all(v.name in source.batch.space for v in shared)]
     classes, positions = np.unique(np.concatenate([one.batch[label.name] for one in teachers]), return_inverse=True)
     if len(classes) < _KNOWN_CLASSES * (label.categories or 0):
         return None
@@ -131,15 +130,18 @@ def _coordinates(variables: Sequence[Variable], rows: Batch, reference: Sequence
     for variable in variables:
         x = _numbers(variable, [rows])
         fitted = _numbers(variable, reference)
-        centre = fitted.mean(axis=0)
+        is_measured = np.isfinite(x).any(axis=0) & np.isfinite(fitted).any(axis=0)
+        centre = np.nanmean(fitted[:, is_measured], axis=0)
+        x = np.nan_to_num(x[:, is_measured] - centre)
+        fitted = np.nan_to_num(fitted[:, is_measured] - centre)
         variances = fitted.var(axis=0)
         # The pixels of an image have one unit, and those that hardly vary must not be amplified.
         scale = np.sqrt((variances.mean() if len(variable.shape) > 1 else variances) + _TINY)
-        fitted = (fitted - centre) / scale
+        fitted /= scale
         axes = _principal_axes(fitted, _MOST_AXES)
         fitted = fitted @ axes.T
         spread = np.sqrt(fitted.var(axis=0).mean() + _TINY)
-        of_rows.append((x - centre) / scale @ axes.T / spread)
+        of_rows.append(x / scale @ axes.T / spread)
         of_reference.append(fitted / spread)
     return np.hstack(of_rows), np.hstack(of_reference)
 

@@ -34,6 +34,12 @@ def test_a_variable_or_a_class_is_left_out_if_no_stand_in_has_a_value_of_it():
     assert omissions_of([table(UNKNOWN, UNKNOWN)], [table(UNKNOWN, UNKNOWN)], "c") is None
 
 
+def test_a_column_of_an_array_is_left_out_if_it_is_nan_in_all_stand_ins():
+    private = Space((Variable("x", "real", (3,)),)).batch({"x": np.zeros((2, 3))})
+    stand_ins = private._derive(private.space, {"x": np.array([[0, np.nan, np.nan], [0, 0, np.nan]])})
+    assert omissions_of([private], [stand_ins], None) == Omissions(columns={"x": (2,)})
+
+
 def test_the_line_of_many_players_stays_short():
     entries = [{"player": f"s{k}", "everything": k > 90, "classes": [str(k % 9)], "columns": ["a"]} for k in range(99)]
     text = omissions_text(entries)

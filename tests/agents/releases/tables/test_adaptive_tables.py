@@ -127,7 +127,7 @@ def test_target_with_a_large_offset_stays_predictable():
 
 
 @pytest.mark.slow_after(1)
-@pytest.mark.parametrize(("rows", "epsilon"), [(300, 4.0), (5, 0.1)])
+@pytest.mark.parametrize(("rows", "epsilon"), [(300, 4.0), (1000, 0.1)])
 @pytest.mark.parametrize("label", ["status", None])
 def test_messages_keep_declared_bounds_and_rules_that_the_rows_break(rows, epsilon, label):
     data = loaded(shuffled(people(rows)))

@@ -22,6 +22,9 @@ _TEST_POWER, _TEST_SHARE, _MAGNITUDE_SHARE = 30.0, 0.04, 0.06
 _PRECISE_ENOUGH, _FAR_OCTAVES = 0.15, 3.0
 """The variance, in octaves, at which magnitudes are known, and the common error after which a step is repeated."""
 
+_FEW_COLUMNS = 8
+"""Up to so many columns always get their own magnitudes. That is cheap, and a test would miss their differences."""
+
 _SMALL_STEP = 0.5
 """A step is small if no magnitude moves by more than these octaves."""
 
@@ -32,7 +35,7 @@ _SPARSE_NOISE, _SPARSE_SHARES = 0.025, (0.012, 0.05)
 def log_magnitudes(u: Array, rows: int, queries: Queries) -> Array:
     """Returns the mean binary logarithm of the non-zero magnitudes in each column.
 
-    A cheap first step tests whether the columns differ. If they do not, all get the same value.
+    If there are many columns, a cheap first step tests whether they differ. If they do not, all get the same value.
     """
     d = u.shape[1]
     logs = _logs(u)
@@ -48,7 +51,7 @@ def log_magnitudes(u: Array, rows: int, queries: Queries) -> Array:
         bound = 1.2 * radius
         noise = bound * queries.deviation(share) / rows
         mean = queries.total(errors, bound, share) / rows
-        if not precision and not _differ(mean, noise):
+        if not precision and not 1 < d <= _FEW_COLUMNS and not _differ(mean, noise):
             common = common_part(mean, noise, bound)
             estimate += common
             if abs(common) < max(_FAR_OCTAVES, 3 * noise / np.sqrt(d)) or queries.spent > MOST_SPENT:

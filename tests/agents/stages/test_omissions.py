@@ -110,3 +110,10 @@ def test_a_game_ends_with_an_error_if_no_site_has_enough_rows_to_hide_them():
     frame = pd.DataFrame({"site": ["Aden", "Bern"] * 3, "price": np.arange(6) + 0.5})
     with pytest.raises(ModelError, match="no player has enough different rows"):
         ng.run_data(frame, player="site", settings=SHORT, progress=False)
+
+
+def test_a_site_that_is_large_enough_finds_the_scales_of_columns_in_different_units():
+    run = houses(1500, 1500, 320, **{"privacy.secret": False})
+    assert "left_out" not in run.summary["stages"]
+    made = ng.generate(run, "Aden", rows=1000).table()
+    assert (made["price"].between(1.5e5, 4.5e5) & made["area"].between(40, 140)).mean() >= 0.97

@@ -12,7 +12,10 @@ MORE_ROWS = "use fewer players or more rows, or raise the option `minimum` of a 
 
 
 def require_learner(game: Game | FleetGame, views: Sequence[PlayerView]) -> None:
-    """Raises `ModelError` if no player can send a first message, because all that have rows have too few."""
+    """Raises `ModelError` if no player can send a first message, because all that have rows have too few.
+
+    A privacy budget that is too tight is no error. The game is then played without messages, and its answer says so.
+    """
     if not isinstance(game, Game):
         return
     waiting = []
@@ -21,7 +24,7 @@ def require_learner(game: Game | FleetGame, views: Sequence[PlayerView]) -> None
         if spec.model is None or spec.start == "reference":
             return
         if spec.rows and not spec.commons:
-            if not _is_waiting(views[k]):
+            if not _is_waiting(views[k]) or spec.is_measured:
                 return
             waiting.append(player)
     if waiting:

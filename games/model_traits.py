@@ -124,8 +124,7 @@ class ModelTags:
         large: whether the model is too large to be built only for inspection. It must keep the space that it is given.
             Its options `model` and `tokenizer` may name files on Hugging Face's hub.
         modality: the form in which the model treats its variables: `table`, `arrays` or `texts`. Stand-ins are drawn
-            in the same form. With None, the variables decide. Players with `texts` get the predictor on hashed n-grams,
-            and the leak of a game of such players is measured by copied passages alone.
+            in the same form. With None, the variables decide. Players with `texts` get the predictor on hashed n-grams.
         integers: how the model needs arrays of integers. With `pixels`, no encoder is assumed for photographs. With
             `tokens`, they are also read as categories.
         keeps_rules: whether generated rows keep the rules that the schema of a table declares.

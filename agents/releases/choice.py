@@ -53,9 +53,9 @@ def mechanism_of(spec: PlayerSpec) -> Mechanism:
             "privacy.clip applies to arrays, and not to the release of a table or of texts; leave it out"
         )
     if modality == "texts":
-        from .texts.mechanism import NoisyNgrams
+        from .texts.mechanism import NoisyTexts
 
-        return NoisyNgrams(task, budget)
+        return NoisyTexts(task, budget)
     from .tables.mechanism import NoisyMarginals
 
     return NoisyMarginals(task, budget)

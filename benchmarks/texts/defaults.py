@@ -1,10 +1,11 @@
 """Measures the default model of texts through `run_data`, and prints a CSV table.
 
-    python benchmarks/texts/defaults.py [--seeds 0 1 2] [--tasks languages languages_x10 fortunes]
+    python benchmarks/texts/defaults.py [--seeds 0 1 2] [--tasks languages languages_x10 topics fortunes] [--epsilon 4]
 
 `languages` gives four sites one language of sib200 each, and needs NASHGOSSIP_DATA. `languages_x10` has ten times as
-many texts, each of which joins the halves of two sentences. `fortunes` needs Debian's package of that name, and gives
-six sites two of six topics each. Its baseline is a logistic regression on the hashed n-grams of all training texts.
+many texts, each of which joins the halves of two sentences. `topics` gives three sites two or three of the seven topics
+of its English sentences each. `fortunes` needs Debian's package of that name, and gives six sites two of six topics
+each. The baseline of both is a logistic regression on the hashed n-grams of all training texts.
 """
 
 import argparse
@@ -43,6 +44,12 @@ def languages_x10(rng):
     return pd.concat(parts)
 
 
+def topics(rng):
+    table = pd.read_csv(Path(os.environ["NASHGOSSIP_DATA"], "sib200", "sib200.csv")).query("language == 'eng_Latn'")
+    sites = [f"site{number % 3}" for number in pd.factorize(table.category)[0]]
+    return pd.DataFrame({"site": sites, "text": table.text, "label": table.category})
+
+
 def fortunes(rng):
     parts = []
     for k, topic in enumerate(TOPICS):
@@ -54,7 +61,7 @@ def fortunes(rng):
     return pd.concat(parts)
 
 
-TASKS = {task.__name__: task for task in (languages, languages_x10, fortunes)}
+TASKS = {task.__name__: task for task in (languages, languages_x10, topics, fortunes)}
 
 
 def pooled_accuracy(train, test):
@@ -65,7 +72,7 @@ def pooled_accuracy(train, test):
     return float(np.mean(model.predict(hashed.transform(test.text)) == test.label))
 
 
-def measure(task, seed, folder):
+def measure(task, seed, epsilon, folder):
     rng = np.random.default_rng(seed)
     table = TASKS[task](rng).reset_index(drop=True)
     is_test = rng.random(len(table)) < 0.2
@@ -74,9 +81,13 @@ def measure(task, seed, folder):
     settings = {"seed": seed, "play.runner": "rounds"}  # Ray would hide CPU time in other processes.
     if has_label:
         settings |= {"data.test": test.drop(columns="site"), "data.holdout": 0.0}  # Both train on all rows.
+    if epsilon is not None:
+        settings |= {"privacy.secret": False}
     start = time.process_time()
-    run = ng.run_data(train if has_label else table, player="site", settings=settings, out=folder, progress=False)
-    row = {"task": task, "seed": seed, "cpu_seconds": time.process_time() - start}
+    run = ng.run_data(
+        train if has_label else table, player="site", epsilon=epsilon, settings=settings, out=folder, progress=False
+    )
+    row = {"task": task, "seed": seed, "cpu_seconds": time.process_time() - start, "outcome": run.summary["outcome"]}
 
     sites = sorted(set(table.site))
     generated = [text for site in sites for text in ng.generate(run, site, rows=500).table(typed=True).text]
@@ -96,12 +107,13 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seeds", type=int, nargs="+", default=[0, 1, 2])
     parser.add_argument("--tasks", nargs="+", choices=TASKS, default=list(TASKS))
+    parser.add_argument("--epsilon", type=float)
     arguments = parser.parse_args()
     rows = []
     for task in arguments.tasks:
         for seed in arguments.seeds:
             with tempfile.TemporaryDirectory() as folder:
-                rows.append(measure(task, seed, Path(folder, "run")))
+                rows.append(measure(task, seed, arguments.epsilon, Path(folder, "run")))
     pd.DataFrame(rows).round(4).to_csv(sys.stdout, index=False)
 
 

@@ -21,7 +21,7 @@ from ...games.game import site_of
 from ...games.specs.rows import exchangeable_rows
 from ...topology._support.phrases import error_text
 from ...topology._support.user_code.identity import accepting_side_effects
-from ...topology._support.values.mappings import by_position
+from ...topology._support.values.mappings import by_key, by_position
 from ..engines.published import NoBatchesError, PublishedBatch, read_published
 from ..experiments.experiment import Experiment
 from ..experiments.files.loading import load_stored, written_content
@@ -39,6 +39,7 @@ from .findings import LIKELIHOOD_RATIO, Audit, Finding, auc_bound, budgets_of, c
 from .gaps import MaskedRows
 from .groups import by_membership, few_of_each_group, one_of_each_group
 from .membership.attacks import MOST_SENT, attack_player
+from .membership.combination import with_combination
 from .membership.likelihood_ratio import likelihood_ratio
 from .membership.moments import by_class, least_squares
 from .row_encoder import MOST_ROWS, Matrix, RowEncoder, distances, evenly_spaced_rows, thinned_rows
@@ -195,6 +196,7 @@ def audit_batches(
         played = _shadow_attack(experiment, game, units, shadows, seed, notes, on_step)
     elif units:
         notes.append("The likelihood-ratio attack was left out: no shadow games were played (--shadows).")
+    _combine_attacks(units)
     findings = []
     for number, unit in enumerate(units):
         on_step(number, len(units), f"further attacks on {unit}")
@@ -231,7 +233,7 @@ def quick_membership(
             others = others.select(rng.permutation(len(others))[:_QUICK_ROWS])
         with limited_threads(1):
             scores.append(attack_player(unit.members, others, unit.received(), unit.label, rng))
-    return strongest_attack(scores) or (None, None)
+    return strongest_attack(with_combination(scores)) or (None, None)
 
 
 def _missing_first_messages(game: Game, kept: Sequence[PublishedBatch]) -> Iterator[str]:
@@ -345,6 +347,13 @@ def _attack(unit: _Unit, rng: np.random.Generator) -> None:
     if unit.first is not None:  # Later messages dilute it with the rows of other players.
         alone = attack_player(unit.members, unit.others, unit.first.restrict(unit.encoder.space), unit.label, rng)
         unit.scores.update({f"{name}, first message": scores for name, scores in alone.items()})
+
+
+def _combine_attacks(units: Sequence[_Unit]) -> None:
+    """Adds the combination of all attacks to the scores of each unit. Each distance has its own weights."""
+    for alike in by_key((unit.distance, unit) for unit in units).values():
+        for unit, scores in zip(alike, with_combination([unit.scores for unit in alike]), strict=True):
+            unit.scores.update(scores)
 
 
 def _shadow_attack(

@@ -24,6 +24,7 @@ from .auc import FEWEST_ROWS, RowScores, strongest_attack
 from .gaps import Groups, MaskedRows
 from .groups import few_of_each_group
 from .membership.attacks import MOST_SENT, closest_message, membership_scores
+from .membership.combination import with_combination
 from .row_encoder import Matrix, RowEncoder, thinned_rows
 from .victims import Victim, earliest_messages, label_in, message_graph, row_count, victims_of
 
@@ -64,7 +65,8 @@ def auc_by_hops(
     by_hops: dict[int, list[dict[str, RowScores]]] = {hops: [] for hops in HOPS}
     for k, hops in enumerate(owners.values()):
         by_hops[hops].append({name: RowScores(*parts[2 * k : 2 * k + 2]) for name, parts in sides.items()})
-    return [None if result is None else result[0] for result in map(strongest_attack, by_hops.values())]
+    results = [strongest_attack(with_combination(players)) for players in by_hops.values()]
+    return [None if result is None else result[0] for result in results]
 
 
 def observer_of(game: Game, seed: int) -> Hashable:

@@ -5,7 +5,6 @@ from typing import Any
 
 import numpy as np
 
-from ...agents.models.describing.description import tags_of_player
 from ...agents.models.protocol import limited_threads
 from ...games import Batch, FleetGame, Game, Space
 from ...games.metadata.texts import decode_texts
@@ -19,6 +18,7 @@ from .findings import LEVEL
 from .gaps import MaskedRows
 from .groups import few_of_each_group, numbered
 from .membership.attacks import attack_player
+from .membership.combination import with_combination
 from .row_encoder import MOST_ROWS, encoded_width, thinned_rows
 from .seriousness import found_text, seriousness
 from .victims import Victim, batches_by_sender, label_in, row_count, victims_of
@@ -65,16 +65,13 @@ def quick_leak(experiment: Experiment, game: Game | FleetGame, folder: RunPath) 
     victims = [one for one in victims_of(experiment, game, []) if one.player in messages and one.spec.conduct is None]
     sent = batches_by_sender(kept)
     copying = copying_sentence(victims, sent)
-    if copying and all(tags_of_player(one.spec).modality == "texts" for one in victims):
-        return _result(copying.strip(), len(victims))
     with limited_threads(1):
         scores = _attack_players(victims, sent)
     estimates = strongest_attack(list(scores.values()))
     what = "groups" if any(one.spec.groups for one in victims) else "rows"
     if estimates is None:
-        return unmeasured(
-            f"the test needs {FEWEST_ROWS} training {what} and {FEWEST_ROWS} held-out {what} (data.holdout)"
-        )
+        needed = f"the test needs {FEWEST_ROWS} training {what} and {FEWEST_ROWS} held-out {what} (data.holdout)"
+        return _result(copying + unmeasured(needed)["sentence"], 0)
 
     auc, found = estimates
     tests = _tests(list(scores.values()))
@@ -122,7 +119,7 @@ def _attack_players(
         values += (len(sent) + sum(map(len, sides))) * _width(space)
         if values >= _MOST_VALUES or len(scores) == _MOST_PLAYERS:
             break
-    return scores
+    return dict(zip(scores, with_combination(list(scores.values())), strict=True))
 
 
 def _tests(players: Sequence[Mapping[str, RowScores]]) -> dict[str, AucTest]:

@@ -52,7 +52,8 @@ def _leak_text(audit: Audit) -> str:
     lower_limit = overall[1].auc_interval[0]
     text = (
         f"an attacker can rank a training {unit} above a held-out {unit} in at least {100 * lower_limit:.0f} % of "
-        f"all pairs (AUC {overall[1].auc:.2f}, where 0.5 is chance{found_text(overall[1].rates[RATES[0]])})."
+        f"all pairs (AUC {overall[1].auc:.2f}, where 0.5 is chance{found_text(overall[1].rates[RATES[0]])}). "
+        f"{_strict_text(audit)}"
     )
     if (worst := _strongest(audit.players)) is not None:
         finding, result = worst
@@ -71,8 +72,24 @@ def _no_leak_text(audit: Audit) -> str:
     return (
         f"No leak found: the strongest attack is not significantly better than chance (AUC {best.auc:.2f}, where 0.5 "
         f"is chance{found_text(best.rates[RATES[0]])}), but an AUC below {best.visible:.2f} would likely have been "
-        "missed."
+        f"missed. {_strict_text(audit)}"
     )
+
+
+def _strict_text(audit: Audit) -> str:
+    """Returns the sentence on the share of members that are found at the lowest rate of false alarms."""
+    rate = RATES[-1]
+    alarms = f"{100 * rate:g} % false alarms"
+    results = [one for finding in audit.together for one in finding.attacks.values() if one is not None]
+    shares = [(one.rate_intervals[rate], one.rates[rate]) for one in results if one.rates[rate] is not None]
+    if not shares:
+        others = max(one.others for one in results)
+        return (
+            f"The share found at {alarms} is unknown: it needs {1 / rate:,.0f} non-members, and there are {others:,}."
+        )
+    interval, share = max(shares, key=lambda result: (result[0][0], result[1]))
+    low, high = (100 * limit for limit in interval)
+    return f"At {alarms}, {100 * share:.1f} % of members are found (95 % interval {low:.1f} to {high:.1f} %)."
 
 
 def _strongest(findings: tuple[Finding, ...]) -> tuple[Finding, Strength] | None:

@@ -1,4 +1,4 @@
-"""A logistic regression on the hashed n-grams of a text."""
+"""A linear classifier on the hashed n-grams of a text."""
 
 from collections.abc import Sequence
 from typing import Any, final
@@ -8,7 +8,8 @@ import numpy as np
 from ....games import Batch, Space
 from ....games.variables.variable import is_text
 from ..encoding import Inputs
-from ..protocol import Array, Source, State
+from ..numerics import normalised
+from ..protocol import Array, Indices, Mask, Source, State
 from ..sampling import row_weights
 
 _BUCKETS = 32_749
@@ -17,10 +18,33 @@ _LONGEST = 5
 
 _INVERSE_PENALTY = 10.0
 
+_CLASS_SHARE = 0.1
+"""The weight of a class's own frequencies beside the background, in naive Bayes."""
+
+_OWN_WEIGHT = 3.0
+"""The factor by which own texts count more in naive Bayes, because they are exact."""
+
+_PSEUDO_COUNT = 0.02
+"""The value that the background adds to each feature, which is about a third of one occurrence in a sentence."""
+
+_DOUBT = 50.0
+"""The sum of the features of about three sentences. Fewer texts hardly shift the scores of a class."""
+
+_PRIOR_WEIGHT = 0.3
+"""The exponent of the class shares. It is below 1 because the smoothing weakens the evidence of the n-grams too."""
+
+_TEMPERATURE = 1.6
+"""The divisor of the summed scores, whose two parts repeat each other's evidence."""
+
+_TINY = 1e-20
+
 
 @final
 class TextClassifier:
     """Classifies texts by the n-grams of one to five bytes that occur in them.
+
+    It adds the scores of naive Bayes on all texts to those of a logistic regression on the player's own. A regression
+    on all texts would learn that they are synthetic in some classes, and would hardly predict these for real texts.
 
     Arguments:
         space: the label and one text.
@@ -37,23 +61,38 @@ class TextClassifier:
         self._intercepts = np.zeros(self.inputs.classes)
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
-        """Fits the regression to the rows with a text and a label."""
+        """Fits the classifier to the rows with a text and a label."""
         from scipy.sparse import vstack
-        from sklearn.linear_model import LogisticRegression
 
         labelled = self.inputs.require_labelled(sources)
+        features = vstack([self._features(source.batch) for source in labelled], format="csr")
         labels = np.concatenate([source.batch[self.inputs.label] for source in labelled])
-        seen = np.unique(labels)
+        is_own = np.repeat([source.own for source in labelled], [len(source.batch) for source in labelled])
+        self._fit(features, labels, row_weights(labelled), is_own)
+
+    def _fit(self, features: Any, labels: Indices, weights: Array, is_own: Mask) -> None:
+        seen, classes = np.unique(labels, return_inverse=True)
+        masses = np.bincount(classes, weights)
+        slopes = _naive_bayes(features, classes, np.where(is_own, _OWN_WEIGHT, 1.0) * weights, is_own)
+        intercepts = np.zeros(len(seen)) if self._class_weight else _PRIOR_WEIGHT * np.log(masses)
+        own_classes = np.unique(classes[is_own])
+        if len(own_classes) > 1:
+            own_slopes, own_intercepts = self._regression(features[is_own], classes[is_own], weights[is_own])
+            slopes[own_classes] += own_slopes - own_slopes.mean(axis=0)
+            intercepts[own_classes] += own_intercepts - own_intercepts.mean()
+        self._slopes[seen] = slopes / _TEMPERATURE
         self._intercepts[:] = -np.inf
-        self._intercepts[seen] = 0
-        if len(seen) == 1:
-            return
-        weights = row_weights(labelled)
+        self._intercepts[seen] = intercepts / _TEMPERATURE
+
+    def _regression(self, features: Any, classes: Indices, weights: Array) -> tuple[Array, Array]:
+        """Returns the slopes and the intercepts of a logistic regression, for each class that occurs."""
+        from sklearn.linear_model import LogisticRegression
+
         model = LogisticRegression(alpha=1 / _INVERSE_PENALTY, class_weight=self._class_weight, tol=1e-3, max_iter=300)
-        model.fit(vstack([self._features(source.batch) for source in labelled]), labels, weights / weights.mean())
-        fitted = seen[-len(model.coef_) :]  # Of two classes, only the second has parameters.
-        self._slopes[fitted] = model.coef_
-        self._intercepts[fitted] = model.intercept_
+        model.fit(features, classes, weights / weights.mean())
+        if len(model.coef_) == 1:  # Of two classes, only the second has parameters.
+            return np.vstack([np.zeros(_BUCKETS), model.coef_]), np.r_[0.0, model.intercept_]
+        return model.coef_, model.intercept_
 
     def class_probabilities(self, batch: Batch) -> Array:
         """Returns the probability of each class, `[n, classes]`."""
@@ -85,3 +124,21 @@ class TextClassifier:
             codes = (257 * codes + np.roll(values, back) * (columns >= back)) % _BUCKETS
             found += csr_array((np.ones(len(codes), bool), (rows, codes)), found.shape)
         return normalize(found.astype(np.float32))
+
+
+def _naive_bayes(features: Any, classes: Indices, weights: Array, is_own: Mask) -> Array:
+    """Returns the slopes of a multinomial naive Bayes classifier, `[classes, buckets]`.
+
+    Each class is smoothed strongly towards a background, of which the own texts make up half. It supplies the rare
+    n-grams that stand-ins lack. The own texts of all other classes then score 0 on average for a class, which removes
+    the remaining preference of real texts for the classes that have real texts.
+    """
+    memberships = classes[:, None] == np.arange(classes.max() + 1)
+    totals = (features.T @ (memberships * weights[:, None])).T + _TINY
+    own = features[is_own]
+    background = normalised(totals.sum(axis=0)) + normalised(own.sum(axis=0) + _PSEUDO_COUNT)
+    ratios = totals / totals.sum(axis=1, keepdims=True) / normalised(background)
+    slopes = np.log1p(_CLASS_SHARE * (ratios - 1)) / _CLASS_SHARE
+    of_others = (own.T @ ~memberships[is_own]).T
+    offsets = (of_others * slopes).sum(axis=1) / (of_others.sum(axis=1) + _DOUBT)
+    return np.asarray(slopes - offsets[:, None])

@@ -1,4 +1,4 @@
-"""A Markov chain of bytes from differentially private n-gram counts.
+"""A Markov chain of bytes from noisy n-gram counts.
 
 An n-gram is stored as the number that has its bytes as digits in base 256. No text has the byte 0, so n-grams of
 different lengths have different numbers, and 0 is the empty n-gram.
@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from ....games.releases.queries import Queries
 from ...models.protocol import Array, Indices
+from .contributions import Authors
 
 _BASE = 256
 
@@ -25,7 +26,9 @@ _MOST_CONTEXTS = 5000
 """The number of n-grams of one length that are kept, which bounds the memory."""
 
 
-def noisy_ngrams(texts: NDArray[np.int32], order: int, queries: Queries) -> tuple[Indices, Array, float]:
+def noisy_ngrams(
+    texts: NDArray[np.int32], authors: Authors, order: int, queries: Queries
+) -> tuple[Indices, Array, float]:
     """Spends the budget of `queries` in equal shares on the n-grams of 1 to `order` bytes in texts, `[n, length]`.
 
     The first query counts all bytes, and those above a threshold form the alphabet. Each further query counts every
@@ -48,7 +51,9 @@ def noisy_ngrams(texts: NDArray[np.int32], order: int, queries: Queries) -> tupl
     counts = []
     for n in range(1, order + 1):
         is_inside = places >= max(n - 1, 1)  # No n-gram reaches into the previous text.
-        noisy = queries.noisy(_clipped_counts(found[is_inside], owners[is_inside], domain), 1.0, deviation)
+        is_counted = is_inside & np.isin(found, domain)
+        exact = authors.counts(domain.searchsorted(found[is_counted]), owners[is_counted], len(domain))
+        noisy = queries.noisy(exact, 1.0, deviation)
         largest = np.sort(np.argsort(noisy)[-_MOST_CONTEXTS:])
         passed = largest[noisy[largest] > threshold]
         ngrams.append(domain[passed])
@@ -85,16 +90,6 @@ def sample_chain(
         rows[alive, place] = alphabet[(sums[states] < rng.random((len(alive), 1))).sum(axis=1)]
         histories = (histories * _BASE + rows[:, place]) % _BASE ** _length(contexts[-1])
     return rows
-
-
-def _clipped_counts(found: Indices, owners: Indices, domain: Indices) -> Array:
-    """Counts the n-grams of a sorted domain. The counts of each owner are scaled to the norm 1, the sensitivity."""
-    is_counted = np.isin(found, domain)
-    pairs = owners[is_counted] * len(domain) + domain.searchsorted(found[is_counted])
-    pairs, counts = np.unique(pairs, return_counts=True)
-    texts, cells = np.divmod(pairs, len(domain))
-    norms = np.sqrt(np.bincount(texts, counts**2))
-    return np.bincount(cells, counts / norms[texts], len(domain)).astype(np.float64)
 
 
 def _backed_off(counts: Array, shorter: Array, deviation: float) -> Array:

@@ -2,27 +2,42 @@
 
 from collections.abc import Sequence
 
+import numpy as np
+
 from ....games import Batch
-from ....games.variables.variable import is_text
-from ...models.protocol import Source
-from ...models.texts.text_model import cut_margin
+from ....games.folds import first_rows
+from ....games.releases.queries import Queries, gaussian_mechanism
+from ....games.space import groups_of
+from ...models.protocol import Indices, Source
 from ..task import Task
-from .substitutes import substitutes
+from .measuring import Texts, Thresholds, noisy_statistics, text_of, texts_in
+from .writing import stand_ins
+
+_SIGMA = 0.8
+"""The noise multiplier. That of ε = 4 is 1.1."""
+
+_THRESHOLDS = Thresholds(people=5, count=0.0, deviations=2.0)
 
 
 def protected_texts(task: Task, private: Sequence[Batch]) -> list[Source]:
-    """Returns the `substitutes` of the texts, which have only the n-grams that five of them share.
+    """Returns stand-ins from the statistics that a budget releases, with less noise and lower thresholds.
 
-    This guarantees no ε. Texts that have too few characters in common with others get none.
+    This guarantees no ε. The random numbers are seeded by a digest of the rows. The same rows therefore always get the
+    same stand-ins, and further messages or runs cannot average the noise away.
     """
-    (text,) = filter(is_text, task.space)
-    sources = []
-    for batch in private:
-        if text.name not in batch.space:
-            continue
-        label = task.label if task.label in batch.space else None
-        texts = substitutes(batch, text.name, label, cut_margin(text))
-        rows = Batch.concatenate([batch] * (len(texts) // len(batch))).replace({text.name: texts})
-        if written := rows.select(rows[text.name][:, 0] > 0):
-            sources.append(Source(written, len(batch) * len(written) / len(rows)))
-    return sources
+    batches = [batch for batch in private if text_of(task).name in batch.space]
+    rng = np.random.default_rng([number for batch in batches for number in np.frombuffer(batch.digest(), "<u4")])
+    texts = texts_in(task, batches)
+    queries = Queries(_SIGMA, gaussian_mechanism(rng))
+    measured = noisy_statistics(task, texts, _people(texts, batches), queries, _THRESHOLDS)
+    return stand_ins(task, measured, rng)
+
+
+def _people(texts: Texts, batches: Sequence[Batch]) -> Indices:
+    """Numbers the author of each text. The texts of a group have one author, and so do equal texts."""
+    groups = groups_of(batches)
+    people = texts.rows.copy() if groups is None else first_rows(groups)[texts.rows]
+    first_authors: dict[tuple[str, ...], int] = {}
+    for position, words in enumerate(texts.words):
+        people[position] = first_authors.setdefault(tuple(words), people[position])
+    return people

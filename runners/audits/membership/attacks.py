@@ -13,11 +13,13 @@ from numpy.typing import NDArray
 
 from ....agents.models.sampling import classes_of
 from ....games import Batch
+from ....games.variables.variable import is_text
 from ..auc import FEWEST_ROWS, RowScores
 from ..gaps import MaskedRows
 from ..groups import by_membership
 from ..row_encoder import MOST_ROWS, Matrix, RowEncoder, distances, encoded_width, evenly_spaced_rows, thinned_rows
 from .moments import by_class, cluster_means, least_squares, projected_least_squares, second_moments, standardised
+from .text_counts import ngram_frequencies, word_frequencies
 
 MOST_SENT = 40_000
 """The largest number of sent rows that an attack uses."""
@@ -32,10 +34,6 @@ _MOST_VALUES = 100
 """The number of evenly spaced values of an array that `exact-values` compares, which saves time on images."""
 
 _PSEUDO_COUNT = 0.1
-
-_COMBINED = ("nearest", "exact-values", "least-squares", "second-moments")
-"""The attacks whose scores `combined` adds. The others repeat the evidence of the mean."""
-
 
 _RANK = 20
 """The largest number of principal components of one class in a message."""
@@ -76,8 +74,14 @@ def membership_scores(rows: MaskedRows, sent: Batch, label: str | None, rng: np.
         "cluster-means": in_classes(cluster_means),
         "second-moments": in_classes(second_moments),
     }
-    scores["combined"] = standardised(np.sum([scores[name] for name in _COMBINED], axis=0))
+    for text in filter(is_text, encoder.space):
+        scores |= _text_scores(completed, thinned_rows(sent), text.name, label)
     return {name: values[order.argsort()] for name, values in scores.items()}
+
+
+def _text_scores(rows: Batch, sent: Batch, name: str, label: str | None) -> dict[str, Matrix]:
+    in_classes = partial(by_class, rows[name], classes_of(rows, label), sent[name], classes_of(sent, label))
+    return {"n-grams": in_classes(ngram_frequencies), "words": in_classes(word_frequencies)}
 
 
 def nearest(candidates: Matrix, sent: Matrix) -> Matrix:

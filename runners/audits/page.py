@@ -78,7 +78,7 @@ def _attack_table(audit: Audit, findings: Sequence[Finding], caption: str, who: 
 
     The first column names the attacked player, and `who` is the heading of that column.
     """
-    caption += "; – means too few non-members: a false-positive rate (FPR) of 1 % needs 100, and 0.1 % needs 1,000"
+    caption += "; – means too few held-out rows: a false-positive rate (FPR) of 1 % needs 100, and 0.1 % needs 1,000"
     heads = [who, "distance", "attack", "AUC", "95 % CI", *(["AUC bound from ε"] if audit.budgets else [])]
     heads += [*(f"TPR at {rate:.1%} FPR" for rate in RATES), "members", "non-members", "p"]
     rows = []

@@ -81,7 +81,11 @@ def _strict_text(audit: Audit) -> str:
     rate = RATES[-1]
     alarms = f"{100 * rate:g} % false alarms"
     results = [one for finding in audit.together for one in finding.attacks.values() if one is not None]
-    shares = [(one.rate_intervals[rate], one.rates[rate]) for one in results if one.rates[rate] is not None]
+    shares = [
+        (interval, share)
+        for one in results
+        if (interval := one.rate_intervals[rate]) is not None and (share := one.rates[rate]) is not None
+    ]
     if not shares:
         others = max(one.others for one in results)
         return (

@@ -13,7 +13,7 @@ from ..task import Task
 from .measuring import Texts, Thresholds, noisy_statistics, text_of, texts_in
 from .writing import stand_ins
 
-_SIGMA = 0.8
+_SIGMA = 0.9
 """The noise multiplier. That of ε = 4 is 1.1."""
 
 _THRESHOLDS = Thresholds(people=5, count=0.0, deviations=2.0)

@@ -80,8 +80,15 @@ def membership_scores(rows: MaskedRows, sent: Batch, label: str | None, rng: np.
 
 
 def _text_scores(rows: Batch, sent: Batch, name: str, label: str | None) -> dict[str, Matrix]:
-    in_classes = partial(by_class, rows[name], classes_of(rows, label), sent[name], classes_of(sent, label))
-    return {"n-grams": in_classes(ngram_frequencies), "words": in_classes(word_frequencies)}
+    """Attacks the frequencies within each class. Unlike `by_class`, it keeps the bytes that all candidates share."""
+    classes, sent_classes = classes_of(rows, label), classes_of(sent, label)
+    scores = {}
+    for attack_name, attack in {"n-grams": ngram_frequencies, "words": word_frequencies}.items():
+        values = np.zeros(len(rows))
+        for c in np.intersect1d(classes, sent_classes):
+            values[classes == c] = standardised(attack(rows[name][classes == c], sent[name][sent_classes == c]))
+        scores[attack_name] = values
+    return scores
 
 
 def nearest(candidates: Matrix, sent: Matrix) -> Matrix:

@@ -90,7 +90,6 @@ LEAKS = {
 @pytest.mark.parametrize("attack", LEAKS)
 def test_each_attack_is_the_strongest_on_its_own_leak(attack):
     found = attacked(LEAKS[attack])
-    del found["combined"]
     assert max(found, key=lambda name: found[name].auc) == attack
     assert found[attack].auc_interval[0] > 0.6
 
@@ -137,3 +136,34 @@ def test_texts_are_compared_by_their_trigrams_at_any_position():
     first, shifted, other = RowEncoder(rows).encode(rows)
     assert len(first) < 2000
     assert np.linalg.norm(first - shifted) < np.linalg.norm(first - other) / 1.5
+
+
+def attacked_texts(from_members):
+    """A message has the words of its sender's texts, in random order."""
+    space = Space((text_variable(60),))
+    rng = np.random.default_rng(0)
+    vocabulary = ["".join(letters) for letters in rng.choice(list("abcdefgh"), (500, 4))]
+    players = []
+    for _ in range(3):
+        members, others, unrelated = rng.choice(vocabulary, (3, ROWS, 10))
+        shuffled = rng.choice((members if from_members else unrelated).ravel(), (3 * ROWS, 10))
+        *sides, sent = (space.empty().replace(text=list(map(" ".join, one))) for one in (members, others, shuffled))
+        players.append(attack_player(*(MaskedRows.of([side]) for side in sides), sent, None, rng))
+    return pooled_attacks(players)
+
+
+def test_the_frequencies_of_ngrams_and_words_reveal_the_members_and_no_others():
+    leaking, unrelated = attacked_texts(True), attacked_texts(False)
+    for name in ("n-grams", "words"):
+        assert leaking[name].auc_interval[0] > leaking["nearest"].auc_interval[1]
+        assert abs(unrelated[name].auc - 0.5) < 4 * np.sqrt(1 / (6 * unrelated[name].members))
+
+
+@pytest.mark.parametrize("texts", [[""] * 4, ["same"] * 4, ["", "a", "a b", " "]])
+@pytest.mark.parametrize("sent", ["", "same", "other"])
+def test_scores_are_finite_for_empty_and_equal_texts(texts, sent):
+    empty = Space((text_variable(8),)).empty()
+    rows = MaskedRows.of([empty.replace(text=texts)])
+    sides = rows.select(slice(2)), rows.select(slice(2, None))
+    for scores in attack_player(*sides, empty.replace(text=[sent]), None, np.random.default_rng(0)).values():
+        assert np.isfinite([*scores.members, *scores.others]).all()

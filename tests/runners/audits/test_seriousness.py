@@ -11,11 +11,11 @@ from nashgossip.runners.audits.seriousness import opening_lines
 ROWS = 1000
 
 
-def opening(*aucs, protected=(), untested=None):
+def opening(*aucs, protected=(), untested=None, others=ROWS):
     """A share 2·AUC − 1 of each player's members outscores all non-members, and the other rows are tied."""
     findings = []
     for player, auc in enumerate(aucs):
-        scores = RowScores(1.0 * (np.arange(ROWS) < round((2 * auc - 1) * ROWS)), np.zeros(ROWS))
+        scores = RowScores(1.0 * (np.arange(ROWS) < round((2 * auc - 1) * ROWS)), np.zeros(others))
         findings.append(Finding(player, 1, (player,), 9, {"nearest": pooled([scores])}, scores={"nearest": scores}))
     budgets = (Budget(2.0, 1e-5, protected, None),) if protected else ()
     return opening_lines(concluded(load_experiment("ring"), tuple(findings), 0, [], budgets, untested or {}))
@@ -46,3 +46,9 @@ def test_advice_depends_on_who_has_a_budget():
 def test_untested_players_are_not_called_safe():
     assert "unknown" in opening(untested={0: "no held-out rows"})[0]
     assert "not tested" in opening(0.5, untested={1: "no held-out rows"})[0]
+
+
+def test_the_share_found_at_a_tenth_of_a_percent_needs_a_thousand_non_members():
+    assert "At 0.1 % false alarms, 40.0 % of members are found" in opening(0.7)[0]
+    assert "needs 1,000 non-members, and there are 999" in opening(0.7, others=ROWS - 1)[0]
+    assert "needs 1,000 non-members" in opening(0.5, others=ROWS - 1)[0]

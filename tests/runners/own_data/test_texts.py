@@ -50,7 +50,7 @@ def test_sites_generate_each_others_texts_and_report_the_copied_share():
     run = ng.run_data({"coast": [*COAST, None, ""], "park": PARK}, settings=SMALL, progress=False)
     texts = "".join(ng.generate(run, "coast", rows=100).table()["text"])
     assert "gull" in texts
-    assert "公园" in texts
+    assert "园" in texts
     assert "\ufffd" not in texts
     assert len(re.findall(r"\d %", run.summary["leak"]["sentence"])) == 2
 
@@ -59,6 +59,7 @@ def test_rows_without_a_text_neither_remove_it_from_the_distance_nor_shift_the_t
     frame = FRAME.assign(label=["x", "y"] * 40)
     coast = pd.concat([frame[:40], pd.DataFrame({"note": [None] * 40, "label": "x"})])
     settings = {"after_play": [], "model.personal.kind": None, "play.samples": 400, "gossip.balanced": False}
+    settings |= {"model.release": "public"}  # Protection would shift the first messages too.
     run = ng.run_data({"a": coast, "b": frame[40:]}, label="label", settings=settings, progress=False)
     assert run.summary["mmd"]["note"] is None
     assert run.summary["mmd"]["first_error"] < 0.2 * run.summary["mmd"]["first"]
@@ -169,9 +170,23 @@ def leak_sentence(texts, order):
 def test_copying_is_called_a_leak_unless_duplicates_hide_it():
     rng = np.random.default_rng(2)
     texts = [" ".join(map("".join, rng.choice(list("abcdefghij"), (8, 3)))) for _ in range(60)]
-    assert re.search("(moderate|serious) leak", leak_sentence(texts, 8))
-    assert "leak" not in leak_sentence(texts, 2)
+    assert re.search("copying is a (moderate|serious) leak", leak_sentence(texts, 8))
+    assert "copying" not in leak_sentence(texts, 2)
     assert "shows little" in leak_sentence([f"{text} {k}" for text in texts[:15] for k in range(6)], 8)
+
+
+def test_the_quick_check_finds_members_by_their_frequent_words_unless_they_are_protected():
+    rng = np.random.default_rng(0)
+    vocabulary = ["".join(letters) for letters in rng.choice(list("aeioubdklmnrst"), (400, 4))]
+    shares = 1 / np.arange(3, 403)
+    texts = [" ".join(rng.choice(vocabulary, 14, p=shares / shares.sum())) for _ in range(1200)]
+    sites = {"a": texts[::2], "b": texts[1::2]}
+    settings = {"play.runner": "rounds", "play.moves": 1, "play.baseline": False, "after_play": ["leak"]}
+    settings |= {"data.test_share": 0, "data.holdout": 0.5, "model.options": {"order": 5}}
+    protected = ng.run_data(sites, settings=settings, progress=False)
+    public = ng.run_data(sites, settings=settings | {"model.release": "public"}, progress=False)
+    assert protected.summary["leak"]["auc"] <= 0.7 < public.summary["leak"]["auc"]
+    assert set(vocabulary[:10]) <= set(" ".join(ng.generate(protected, "a", rows=200).table()["text"]).split())
 
 
 def texts_of(ready):

@@ -1,4 +1,4 @@
-"""A generator that learns from protected texts does not generate a string that few private texts have."""
+"""The protected release of texts hides rare strings, and who wrote a text."""
 
 from functools import partial
 from pydoc_data.topics import topics
@@ -10,13 +10,19 @@ from nashgossip.agents import Source
 from nashgossip.agents.models.texts.text_model import TextNgramModel
 from nashgossip.agents.releases.stage import Release
 from nashgossip.agents.releases.task import Task
+from nashgossip.agents.releases.texts.measuring import Thresholds, noisy_statistics, texts_in
 from nashgossip.agents.releases.texts.protected import protected_texts
-from nashgossip.agents.releases.texts.substitutes import substitutes
 from nashgossip.games import Space, Variable
 from nashgossip.games.metadata.texts import text_variable
+from nashgossip.games.releases.queries import Queries
 from nashgossip.games.space import with_groups
+from nashgossip.runners.audits.auc import strongest_attack
+from nashgossip.runners.audits.gaps import MaskedRows
+from nashgossip.runners.audits.membership.attacks import attack_player
+from nashgossip.runners.audits.membership.combination import with_combination
 
 TEXTS = Space((text_variable(150),))
+LABELLED = Space((Variable("label", "categorical", categories=2), *TEXTS))
 LINES = sorted({" ".join(line.split())[:40] for line in topics["types"].splitlines() if len(line) > 60})
 SECRETS = ["4093718265", "Zbigniew Quax", "jq.voxel@fmb.org", "Жуковский", "欧阳修远"]
 
@@ -50,7 +56,7 @@ PRIVATE = {
     "repeated in a text": [*(f"{secret}, " * 7 for secret in SECRETS), *LINES[:100]],
     "duplicated": [*ONCE * 30, *LINES[5:100]],
     "in four texts": [f"{line} {secret}" for line, secret in zip(LINES, SECRETS * 4, strict=False)] + LINES[20:100],
-    "few texts": [*ONCE, *LINES[5:7]],
+    "few texts": [*ONCE, *LINES[5:30]],
 }
 
 
@@ -64,10 +70,29 @@ def test_rare_strings_are_generated_only_from_the_real_texts(texts):
     assert leaked(model.generate(500, rng))
 
 
-def test_a_string_of_five_texts_is_generated_unless_they_form_a_group():
-    texts = [f"{line} {SECRETS[0]}" for line in LINES[:5]] + LINES[5:50]
+def test_a_word_of_many_texts_is_generated_unless_they_belong_to_four_people():
+    texts = [f"{line} {SECRETS[0]}" for line in LINES[:40]] + LINES[40:100]
+    groups = np.repeat([1, 2, 3, 4, 0], [10, 10, 10, 10, 60])
     assert leaked(generated(Source(batch(texts), 1.0, own=True)))
-    assert not leaked(generated(Source(with_groups(batch(texts), np.repeat([7, 0], [5, 45])), 1.0, own=True)))
+    assert not leaked(generated(Source(with_groups(batch(texts), groups), 1.0, own=True)))
+
+
+def test_a_person_changes_the_statistics_of_all_classes_together_by_at_most_the_sensitivity():
+    def answers(labels, texts, people):
+        exact = []
+
+        def record(values, deviation):
+            exact.append(values / deviation)
+            return values
+
+        rows = LABELLED.batch({"label": labels, "text": batch(texts)["text"]})
+        task = Task(LABELLED, "label", None, len(rows), 500)
+        noisy_statistics(task, texts_in(task, [rows]), np.array(people), Queries(1.0, record), Thresholds(0, 0, 2))
+        return np.concatenate(exact)
+
+    labels, texts, people = [0, 1] * 50, ["tide gull", "tide barn"] * 50, list(range(100))
+    with_person = answers(labels + [0, 1] * 5, texts + ["gull gull", "barn"] * 5, people + [100] * 10)
+    assert 0.5 < np.linalg.norm(with_person - answers(labels, texts, people)) <= 1
 
 
 def test_received_texts_give_no_support_to_private_ones():
@@ -75,20 +100,35 @@ def test_received_texts_give_no_support_to_private_ones():
     assert not leaked(generated(Source(private, 0.5, own=True), Source(generated(Source(private, 1.0, own=True)), 0.5)))
 
 
-def test_the_substitutes_depend_on_all_rows_and_on_nothing_else():
-    first, again, other = (substitutes(batch(LINES[:n]), "text", None, 15) for n in (50, 50, 51))
+def test_the_stand_ins_depend_on_all_rows_and_on_nothing_else():
+    first, again, other = (protected(Source(batch(LINES[:n]), 1.0, own=True))[0].batch.texts() for n in (90, 90, 91))
     assert first == again
     assert first[:10] != other[:10]
-    lengths = np.array(list(map(len, first)))
-    assert abs(lengths.mean() - 40) < 4 * lengths.std() / np.sqrt(len(lengths))
+    assert 40 / 1.5 < np.mean(list(map(len, first))) < 40 * 1.5  # The bins of lengths are that wide.
 
 
-def test_a_rare_class_keeps_its_share_but_not_its_text():
-    space = Space((Variable("label", "categorical", categories=2), *TEXTS))
-    private = space.batch({"label": [1] + [0] * 49, "text": batch([ONCE[0], *LINES[1:50]])["text"]})
-    model = trained(Source(private, 1.0, own=True), space=space, label="label")
-    assert model.class_shares()[1] > 0
-    assert not leaked(model.generate(1000, np.random.default_rng(0)))
+def test_a_rare_class_gets_no_stand_ins():
+    private = LABELLED.batch({"label": [1] * 4 + [0] * 96, "text": batch(LINES[:100])["text"]})
+    (source,) = protected(Source(private, 1.0, own=True), space=LABELLED, label="label")
+    assert not source.batch["label"].any()
+
+
+def test_strings_without_words_keep_their_letters():
+    strings = ["".join(letters) for letters in np.random.default_rng(0).choice(list("ACGT"), (100, 40))]
+    (source,) = protected(Source(batch(strings), 1.0, own=True))
+    assert set("".join(source.batch.texts())) - {" "} == set("ACGT")
+
+
+def test_real_lines_are_hidden_from_the_attacks_that_find_them_without_protection():
+    rng = np.random.default_rng(0)
+    lines = sorted({" ".join(line.split()) for text in topics.values() for line in text.splitlines() if len(line) > 60})
+    real, hidden = [], []
+    for members, others in rng.permutation(lines)[:1800].reshape(3, 2, 300).tolist():
+        sides = [MaskedRows.of([batch(texts)]) for texts in (members, others)]
+        (stand_ins,) = protected(Source(batch(members), 1.0, own=True))
+        real.append(attack_player(*sides, batch(members), None, rng))
+        hidden.append(attack_player(*sides, stand_ins.batch, None, rng))
+    assert strongest_attack(with_combination(hidden))[0] <= 0.7 < strongest_attack(real)[0]
 
 
 def test_four_texts_are_too_few_and_are_left_out():

@@ -2,10 +2,12 @@
 
 import numpy as np
 import pytest
+from scipy.stats import norm
 
 from nashgossip.agents.releases.stage import Measurement
 from nashgossip.agents.releases.task import Task
-from nashgossip.agents.releases.texts.mechanism import NoisyNgrams
+from nashgossip.agents.releases.texts.mechanism import NoisyTexts
+from nashgossip.agents.releases.texts.words import words_of
 from nashgossip.games import Privacy, Space, Variable
 from nashgossip.games.metadata.texts import encode_texts, text_variable
 from nashgossip.games.privacy import PrivacySpent, noise_multiplier
@@ -32,7 +34,7 @@ ROWS = batch(sentences(0, 900) + sentences(1, 300), [0] * 900 + [1] * 300)
 
 
 def mechanism(budget=BUDGET, space=LABELLED):
-    return NoisyNgrams(Task(space, "label" if "label" in space else None, None, len(ROWS), 100), budget)
+    return NoisyTexts(Task(space, "label" if "label" in space else None, None, len(ROWS), 100), budget)
 
 
 def stand_ins(private, budget=BUDGET, space=LABELLED):
@@ -46,9 +48,9 @@ def texts_of(sources):
 
 FURTHER = {
     "usual": batch(["sail rope tide"], [0]),
-    "repetitive and cut": batch(["l" * 200], [0]),
-    "new bytes": batch(["Жуковский tide 4093718265"], [0]),
-    "of another class": batch(["tide 今天"], [1]),
+    "repetitive and cut": batch(["z" * 200], [0]),
+    "new bytes": batch(["Жуковский tide ё4093718265"], [0]),
+    "of another class": batch(["ｘ 今天"], [1]),
     "of a new class": batch(["tide"], [2]),
     "without a label": batch(["tide"], [0]).restrict(TEXTS),
     "without a text": batch(["tide"], [0]).restrict(Space((LABELLED["label"],))),
@@ -59,6 +61,7 @@ FURTHER = {
 @pytest.mark.parametrize("further", FURTHER.values(), ids=FURTHER)
 @pytest.mark.parametrize("place", [0, 1])
 def test_one_text_changes_the_queries_by_at_most_their_sensitivity_and_nothing_else(further, place):
+    """Its new words come last in the alphabet, and are taken not to pass the threshold."""
     sigma = noise_multiplier(BUDGET.epsilon, BUDGET.delta)
     add_noise = gaussian_mechanism(np.random.default_rng(0))
     recorded = []
@@ -70,11 +73,12 @@ def test_one_text_changes_the_queries_by_at_most_their_sensitivity_and_nothing_e
 
     def replay(exact, deviation):
         before, same_deviation, answer = recorded[len(losses)]
-        assert (exact.shape, deviation) == (before.shape, same_deviation)
-        change = np.linalg.norm(exact - before)
+        assert deviation == same_deviation
+        new_words = (0, len(exact) - len(before))
+        change = np.linalg.norm(exact - np.pad(before, new_words))
         assert change <= 1 + 1e-9
         losses.append((change / deviation) ** 2)
-        return answer
+        return np.pad(answer, new_words, constant_values=-np.inf)
 
     queries = Queries(sigma, record)
     measured = mechanism().statistics([ROWS], queries)
@@ -85,7 +89,31 @@ def test_one_text_changes_the_queries_by_at_most_their_sensitivity_and_nothing_e
     assert queries.spent == pytest.approx(1)
     assert sum(losses) * sigma**2 <= 1 + 1e-9
     if further is FURTHER["usual"]:
-        assert sum(losses) * sigma**2 == pytest.approx(1)
+        assert sum(losses) * sigma**2 == pytest.approx(0.75)  # The rest is for rare words, and it has none.
+
+
+def test_the_noise_and_the_threshold_of_words_together_keep_delta(monkeypatch):
+    queries = []
+
+    def noisy(self, exact, sensitivity, deviation):
+        queries.append((self.sigma, deviation))
+        return exact + shift * deviation
+
+    monkeypatch.setattr(Queries, "noisy", noisy)
+    for factor, is_released in ((0.999, False), (1.001, True)):
+        shift = factor * norm.isf(BUDGET.delta / 5 / LENGTH)  # A text has at most one word for each byte.
+        measured = mechanism().measure([batch(["secret"], [0])])
+        assert any("secret" in one["words"] for one in measured) == is_released
+    assert queries[0][0] == noise_multiplier(BUDGET.epsilon, 0.8 * BUDGET.delta)
+
+
+def test_the_release_does_not_depend_on_the_order_of_the_texts():
+    def statistics(rows):
+        return mechanism().statistics([rows], Queries(1.0, gaussian_mechanism(np.random.default_rng(0))))
+
+    for first, second in zip(statistics(ROWS), statistics(ROWS.select(slice(None, None, -1))), strict=True):
+        assert first["words"] == second["words"]
+        np.testing.assert_allclose(first["word_counts"], second["word_counts"])
 
 
 @pytest.mark.parametrize("budget", [BUDGET, LARGE])
@@ -105,8 +133,7 @@ def test_a_large_budget_keeps_the_classes_with_their_sizes_words_and_lengths():
     np.testing.assert_allclose([source.weight for source in sources], [900, 300], atol=4 * deviation)
     for source, words, size in zip(sources, WORDS, (29, 41), strict=True):
         texts = source.batch.texts()
-        whole_words = [word for text in texts for word in text.split()[:-1]]
-        assert np.isin(whole_words, words).mean() > 0.9
+        assert np.isin(words_of(" ".join(texts)), words_of(" ".join(words))).mean() > 0.9
         assert size / 1.5 < np.mean([len(text.encode()) for text in texts]) < size * 1.5
 
 

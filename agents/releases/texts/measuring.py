@@ -22,7 +22,7 @@ from ...models.sampling import classes_or
 from ..task import Task
 from .contributions import Authors
 from .noisy_chain import noisy_ngrams
-from .words import joined, words_of
+from .words import byte_count, joined, words_of
 
 UNLABELLED = -1
 """The class of the texts without a label."""
@@ -34,10 +34,16 @@ _FOR_LENGTHS = 0.05
 
 _CLEAR_SIZE = 4.0
 _CLEAR_LENGTH = 2.5
+_CLEAR_NGRAM = 3.0
 """The numbers of standard deviations by which a noisy count must exceed 0."""
 
-_LOWEST_ORDER = 2
+_SMALLEST_CLASS = 10
+"""Fewer people have little in common beside their punctuation."""
+
+_LOWEST_ORDER = 1
 _HIGHEST_ORDER = 6
+
+_TINY = 1e-9
 
 
 class Texts(NamedTuple):
@@ -60,9 +66,9 @@ class Thresholds(NamedTuple):
     """What a word needs to be released.
 
     Arguments:
-        people: see `Authors.fewest`. It also applies to n-grams.
-        count: the value that its noisy count must exceed…
-        deviations: …by this number of standard deviations.
+        people: see `Authors.fewest`. It also applies to n-grams and lengths.
+        count: the value that its noisy count must exceed.
+        deviations: the number of standard deviations by which it must do so. An n-gram needs no more.
     """
 
     people: int
@@ -123,23 +129,27 @@ def _of_class(
     frequent = _frequent_words(words, authors, queries, thresholds)
     rare = [[word for word in of_text if word not in frequent] for of_text in words]
 
-    rare_shares = np.array([len(some) / len(all_) for some, all_ in zip(rare, words, strict=True)])
+    rare_shares = np.array([byte_count(some) / byte_count(all_) for some, all_ in zip(rare, words, strict=True)])
     deviation = queries.deviation(_FOR_SIZE)
     parts = queries.noisy(authors.total(np.column_stack([1 - rare_shares, rare_shares])), 1.0, deviation)
     # The exact size is at least the count of any word.
     size = max([float(parts.sum()), *frequent.values()])
-    if not frequent and size < _CLEAR_SIZE * math.sqrt(2) * deviation:
+    may_be_absent = not frequent and size < _CLEAR_SIZE * math.sqrt(2) * deviation
+    if may_be_absent or size < _SMALLEST_CLASS:
         return None
 
     histogram = _length_histogram(text, lengths, authors, queries)
-    order = int(np.clip(math.log2(size / queries.sigma) - 6, _LOWEST_ORDER, _HIGHEST_ORDER))
+    if not histogram.any():
+        return None
+    order = int(np.clip(math.log2(size / queries.sigma) - 5.5, _LOWEST_ORDER, _HIGHEST_ORDER))
     spellings = encode_texts([f"{joined(some)} " if some else "" for some in rare], text.size)
-    ngrams, counts, deviation = noisy_ngrams(spellings, authors, order, queries.part(queries.left))
+    clear = min(_CLEAR_NGRAM, thresholds.deviations)
+    ngrams, counts, deviation = noisy_ngrams(spellings, authors, order, clear, queries.part(queries.left))
     if not frequent and not len(ngrams):
         return None
     return {
         "size": size,
-        "lengths": histogram,
+        "lengths": histogram / histogram.sum(),
         "words": list(frequent),
         "word_counts": np.array(list(frequent.values())),
         "rare_share": float(np.clip(0.5 + (parts[1] - parts[0]) / (2 * size), 0, 0.95)),
@@ -164,12 +174,11 @@ def _frequent_words(
 
 
 def _length_histogram(text: Variable, lengths: Indices, authors: Authors, queries: Queries) -> Array:
-    """Returns the shares of the lengths that stand out from the noise, or else the one with the largest count."""
+    """Returns the noisy counts that stand out from the noise, or else the largest. Other counts are 0."""
     edges = length_edges(text)
     bins = edges.searchsorted(lengths, "right") - 1
     deviation = queries.deviation(_FOR_LENGTHS)
-    noisy = queries.noisy(authors.total(np.eye(len(edges) - 1)[bins]), 1.0, deviation)
-    counts = noisy * (noisy > _CLEAR_LENGTH * deviation)
-    if not counts.any():
-        counts[noisy.argmax()] = 1.0
-    return np.asarray(counts / counts.sum())
+    noisy = queries.noisy(authors.counts(bins, np.arange(len(bins)), len(edges) - 1), 1.0, deviation)
+    threshold = min(_CLEAR_LENGTH * deviation, noisy.max())
+    is_kept = np.isfinite(noisy) & (noisy >= threshold)
+    return np.where(is_kept, noisy.clip(min=_TINY), 0.0)

@@ -16,9 +16,6 @@ _BASE = 256
 _START = ord(" ")
 """The byte before each text, which therefore starts like any word."""
 
-_CLEAR = 3.0
-"""The number of standard deviations by which a noisy count must exceed 0."""
-
 _LOWEST_THRESHOLD = 1.5
 """One text adds at most 1 to a count, so its n-grams are left out even if there is hardly any noise."""
 
@@ -27,20 +24,20 @@ _MOST_CONTEXTS = 5000
 
 
 def noisy_ngrams(
-    texts: NDArray[np.int32], authors: Authors, order: int, queries: Queries
+    texts: NDArray[np.int32], authors: Authors, order: int, clear: float, queries: Queries
 ) -> tuple[Indices, Array, float]:
     """Spends the budget of `queries` in equal shares on the n-grams of 1 to `order` bytes in texts, `[n, length]`.
 
-    The first query counts all bytes, and those above a threshold form the alphabet. Each further query counts every
-    extension of the n-grams that have just passed by a byte of the alphabet, whether or not a text has it. Its domain
-    thus follows from earlier answers alone.
+    The first query counts all bytes, and those above `clear` standard deviations form the alphabet. Each further query
+    counts every extension of the n-grams that have just passed by a byte of the alphabet, whether or not a text has it.
+    Its domain thus follows from earlier answers alone.
 
     Returns:
         The n-grams that passed, in ascending order, `[m]`; their noisy counts, `[m]`; and the standard
         deviation of the noise.
     """
     deviation = queries.deviation(1 / order)
-    threshold = max(_CLEAR * deviation, _LOWEST_THRESHOLD)
+    threshold = max(clear * deviation, _LOWEST_THRESHOLD)
     padded = np.pad(texts.astype(np.uint8), ((0, 0), (1, 0)), constant_values=_START)
     owners, places = np.nonzero(padded)
     characters = padded[owners, places].astype(np.int64)

@@ -32,3 +32,8 @@ def joined(words: Iterable[str]) -> str:
     "It's late, friend."
     """
     return "".join(map(spaced, words)).strip()
+
+
+def byte_count(words: Iterable[str]) -> int:
+    """Returns the bytes that these words take within a text."""
+    return len("".join(map(spaced, words)).encode())

@@ -12,11 +12,14 @@ from ...models.protocol import Array, Indices, Source
 from ..task import Task
 from .measuring import UNLABELLED, length_edges, text_of
 from .noisy_chain import sample_chain
-from .words import spaced, words_of
+from .words import byte_count, spaced, words_of
 
 _FEWEST = 2000
 _ENOUGH = 5000
 """The limits of the number of stand-ins, unless a message has more rows."""
+
+_CLEAR_SPELLING = 30.0
+"""The size of a class, in standard deviations of the noise, from which most letters stand out."""
 
 _SPELLED_ROWS = 300
 """The number of texts that are drawn from the n-grams of a class, to supply its rare words."""
@@ -34,10 +37,7 @@ def stand_ins(task: Task, measured: Sequence[Mapping[str, Any]], rng: np.random.
     for statistics in measured:
         bins = rng.choice(len(edges) - 1, math.ceil(total / len(measured)), p=statistics["lengths"])
         lengths = rng.integers(edges[bins], edges[bins + 1])
-        words, shares = _vocabulary(statistics, lengths[:_SPELLED_ROWS], rng)
-        if not words:
-            continue
-        texts = list(filter(None, _texts(words, shares, lengths, rng)))
+        texts = _texts(statistics, lengths, rng)
         values: dict[str, Any] = {text.name: encode_texts(texts, text.size)}
         if task.label is not None and statistics["class"] != UNLABELLED:
             values[task.label] = np.full(len(texts), statistics["class"])
@@ -47,23 +47,34 @@ def stand_ins(task: Task, measured: Sequence[Mapping[str, Any]], rng: np.random.
     return sources
 
 
-def _vocabulary(statistics: Mapping[str, Any], lengths: Indices, rng: np.random.Generator) -> tuple[list[str], Array]:
-    """Returns the frequent words and artificial rare ones, with their probabilities."""
-    rare = []
-    if len(statistics["ngrams"]):
-        chain = statistics["ngrams"], statistics["ngram_counts"], statistics["deviation"]
-        rows = sample_chain(*chain, lengths, rng)
-        rare = [word for text in readable_texts(rows) for word in words_of(text)]
-    counts = statistics["word_counts"]
-    rare_share = statistics["rare_share"] if len(counts) else 1.0
-    shares = np.r_[(1 - rare_share) * counts / counts.sum(), np.full(len(rare), rare_share) / len(rare)]
-    return [*statistics["words"], *rare], shares / shares.sum()
+def _texts(statistics: Mapping[str, Any], lengths: Indices, rng: np.random.Generator) -> list[str]:
+    """Returns texts for these numbers of bytes. If the rare words cannot be spelled, the texts are shorter instead."""
+    frequent = statistics["words"]
+    rare = _rare_words(statistics, lengths[:_SPELLED_ROWS], rng)
+    rare_share = statistics["rare_share"] if frequent else 1.0
+    rates = np.r_[
+        (1 - rare_share) * _per_byte(frequent, statistics["word_counts"]),
+        rare_share * _per_byte(rare, np.ones(len(rare))),
+    ]
+    if not rates.any():
+        return []
+    counts = np.rint(lengths * rates.sum()).astype(np.int64).clip(min=1)
+    pieces = np.array(list(map(spaced, [*frequent, *rare])), object)
+    drawn = rng.choice(pieces, counts.sum(), p=rates / rates.sum())
+    texts = ["".join(of_text).strip() for of_text in np.split(drawn, counts.cumsum()[:-1])]
+    return list(filter(None, texts))
 
 
-def _texts(words: Sequence[str], shares: Array, lengths: Indices, rng: np.random.Generator) -> list[str]:
-    """Returns texts of about these numbers of bytes."""
-    pieces = np.array(list(map(spaced, words)), object)
-    mean_size = shares @ [len(piece.encode()) for piece in pieces]
-    counts = np.rint(lengths / mean_size).astype(np.int64).clip(min=1)
-    drawn = rng.choice(pieces, counts.sum(), p=shares)
-    return ["".join(of_text).strip() for of_text in np.split(drawn, counts.cumsum()[:-1])]
+def _rare_words(statistics: Mapping[str, Any], lengths: Indices, rng: np.random.Generator) -> list[str]:
+    """Returns artificial words from the n-grams, or none if the noise has left too little of the alphabet."""
+    ngrams = statistics["ngrams"]
+    is_clear = statistics["size"] >= _CLEAR_SPELLING * statistics["deviation"]
+    if not len(ngrams) or (statistics["words"] and not is_clear):
+        return []
+    rows = sample_chain(ngrams, statistics["ngram_counts"], statistics["deviation"], lengths, rng)
+    return [word for text in readable_texts(rows) for word in words_of(text)]
+
+
+def _per_byte(words: Sequence[str], counts: Array) -> Array:
+    """Returns how often each word occurs per byte of a text that has the words in these proportions."""
+    return np.asarray(counts / (counts @ [byte_count([word]) for word in words]))

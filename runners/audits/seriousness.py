@@ -93,7 +93,7 @@ def _strict_text(audit: Audit) -> str:
         )
     interval, share = max(shares, key=lambda result: (result[0][0], result[1]))
     low, high = (100 * limit for limit in interval)
-    return f"At {alarms}, {100 * share:.1f} % of members are found (95 % interval {low:.1f} to {high:.1f} %)."
+    return f"At {alarms}, the best attack finds {100 * share:.1f} % of members (95 % CI {low:.1f} to {high:.1f} %)."
 
 
 def _strongest(findings: tuple[Finding, ...]) -> tuple[Finding, Strength] | None:

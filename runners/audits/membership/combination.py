@@ -3,8 +3,6 @@
 The rows are divided into folds, and each fold is scored with the weights of the folds before it. Its membership is then
 independent of its scores if nothing leaks, given the earlier folds, so the tests and intervals in `auc` stay valid. In
 ordinary cross-validation, each pair of folds would score each other, which up to doubles the variance of the AUC.
-
-Source: A. P. Dawid, The Prequential Approach, 1984.
 """
 
 from collections.abc import Mapping, Sequence

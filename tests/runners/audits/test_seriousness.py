@@ -49,6 +49,6 @@ def test_untested_players_are_not_called_safe():
 
 
 def test_the_share_found_at_a_tenth_of_a_percent_needs_a_thousand_non_members():
-    assert "At 0.1 % false alarms, 40.0 % of members are found" in opening(0.7)[0]
+    assert "At 0.1 % false alarms, the best attack finds 40.0 % of members" in opening(0.7)[0]
     assert "needs 1,000 non-members, and there are 999" in opening(0.7, others=ROWS - 1)[0]
     assert "needs 1,000 non-members" in opening(0.5, others=ROWS - 1)[0]

@@ -67,12 +67,12 @@ class Thresholds(NamedTuple):
 
     Arguments:
         people: see `Authors.fewest`. It also applies to n-grams and lengths.
-        count: the value that its noisy count must exceed.
+        floor: the value that its noisy count must exceed.
         deviations: the number of standard deviations by which it must do so. An n-gram needs no more.
     """
 
     people: int
-    count: float
+    floor: float
     deviations: float
 
 
@@ -169,7 +169,7 @@ def _frequent_words(
     texts = np.repeat(np.arange(len(words)), np.array(list(map(len, words)), np.int64))
     deviation = queries.deviation(_FOR_WORDS)
     noisy = queries.noisy(authors.counts(cells, texts, len(vocabulary)), 1.0, deviation)
-    passed = np.flatnonzero(noisy > thresholds.count + thresholds.deviations * deviation)
+    passed = np.flatnonzero(noisy > thresholds.floor + thresholds.deviations * deviation)
     return {vocabulary[number]: float(noisy[number]) for number in passed}
 
 

@@ -36,7 +36,7 @@ class NoisyTexts:
         self._task = task
         self._gaussian = replace(budget, delta=(1 - _THRESHOLD_DELTA) * budget.delta)
         deviations = -NormalDist().inv_cdf(_THRESHOLD_DELTA * budget.delta / text_of(task).size)
-        self._thresholds = Thresholds(people=0, count=1.0, deviations=deviations)
+        self._thresholds = Thresholds(people=0, floor=1.0, deviations=deviations)
         self.rows_needed = math.ceil(_ROWS_PER_SIGMA * noise_multiplier(budget.epsilon, budget.delta))
 
     def measure(self, private: Sequence[Batch]) -> Any:

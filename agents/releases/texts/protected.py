@@ -16,7 +16,7 @@ from .writing import stand_ins
 _SIGMA = 0.9
 """The noise multiplier. That of ε = 4 is 1.1."""
 
-_THRESHOLDS = Thresholds(people=5, count=0.0, deviations=2.0)
+_THRESHOLDS = Thresholds(people=5, floor=0.0, deviations=2.0)
 
 
 def protected_texts(task: Task, private: Sequence[Batch]) -> list[Source]:

@@ -11,6 +11,7 @@ from .errors import abridged, require_few_classes
 from .partition.parts import Part, partition
 from .partition.shards import Rows
 from .preprocessing.chosen_categories import with_chosen
+from .preprocessing.common_values import with_common_values
 from .preprocessing.preprocessor import Preprocessor, fit_transform
 from .sources.parsed import parsed, parsing_once
 from .sources.reading import read
@@ -77,7 +78,29 @@ def _prepared(spec: DataSpec, wanted: Collection[int]) -> PreparedData:
         if len(numbers) == len(spec.sources):
             _require_repeated_classes(datasets, spec)
     datasets, parts, test_shares = partition(dict(zip(numbers, datasets, strict=True)), preprocessors, spec, wanted)
-    return PreparedData(spec, preprocessors, datasets, test_shares, parts, unrestricted)
+    return _with_common_values(PreparedData(spec, preprocessors, datasets, test_shares, parts, unrestricted))
+
+
+def _with_common_values(data: PreparedData) -> PreparedData:
+    """Counts the people who have each value. It follows the split, which finds the row key that names them."""
+    how = data.spec.preprocessing
+    if how.private or how.blind:  # One row must not change what is sent of the others.
+        return data
+    group_of = {id(part.dataset): part.group for part in data.parts.values()}
+    datasets = []
+    for some in [data.datasets] if how.compares_sources else [[one] for one in data.datasets]:
+        datasets += with_common_values(some, [group_of.get(id(one)) for one in some], gaps=how.gap_variables)
+
+    preprocessors = []
+    for preprocessor, dataset in zip(data.preprocessors, datasets, strict=True):
+        template = replace(dataset.select(np.arange(0)), row_keys=preprocessor.template.row_keys)
+        preprocessors.append(replace(preprocessor, template=template))
+    number_of = {id(dataset): number for number, dataset in enumerate(data.datasets)}
+    parts = {}
+    for position, part in data.parts.items():
+        number = number_of[id(part.dataset)]
+        parts[position] = replace(part, dataset=datasets[number], preprocessor=preprocessors[number])
+    return replace(data, preprocessors=preprocessors, datasets=datasets, parts=parts)
 
 
 def completed(spec: DataSpec, sources: Sequence[Source] = ()) -> DataSpec:

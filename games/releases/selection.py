@@ -28,7 +28,7 @@ def row_weight(budget: Privacy | None) -> float:
     return 1 / max(sigma, _LEAST_SIGMA)
 
 
-def default_share(weights: Array, columns: int) -> float:
+def default_share(weights: Array, columns: float) -> float:
     """Returns the share of the budget for a selection from categorical `columns`. It depends on no value."""
     deviations = 5.0  # about the threshold at the default δ
     needed = columns * (deviations / (_RARE * weights.sum())) ** 2

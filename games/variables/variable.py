@@ -8,6 +8,8 @@ from typing import Any, Literal, NamedTuple, get_args
 import numpy as np
 from numpy.typing import NDArray
 
+from .common_numbers import CommonNumbers
+
 Kind = Literal["binary", "categorical", "count", "real"]
 
 
@@ -27,7 +29,7 @@ TEXT_BYTES = 256
 
 
 FEWEST_ROWS = 5
-"""A category or an exact number is rare if fewer rows have it. The default generators do not reproduce rare values."""
+"""A category or an exact number is rare if fewer people have it. Protected releases do not reproduce rare values."""
 
 
 class SpaceError(ValueError):
@@ -92,8 +94,9 @@ class Variable:
             `games.metadata.grid`.
         rules: the rules of a schema that concern the variable, as JSON; see
             `games.data.preprocessing.schemas.declared_rules`. They do not take part in comparisons of variables.
-        common: the categories that at least `FEWEST_ROWS` rows of the whole table have, if the categories were found
-            in its cells. None means that they are declared. It does not take part in comparisons either.
+        common: the categories that at least five people of the whole game have, if the categories were found in the
+            cells of a table. None means that they are declared. It does not take part in comparisons either.
+        numbers: the counterpart of `common` for a numeric column, or None if the game has not determined it.
 
     Raises:
         SpaceError: the kind, shape or bounds are invalid, or `categories` is missing or given for another kind.
@@ -113,11 +116,14 @@ class Variable:
     gap_of: str | None = field(default=None, repr=False)
     rules: str = field(default="", repr=False, compare=False, metadata={"seeds_noise": False})
     common: tuple[int, ...] | None = field(default=None, repr=False, compare=False, metadata={"seeds_noise": False})
+    numbers: CommonNumbers | None = field(default=None, repr=False, compare=False, metadata={"seeds_noise": False})
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "shape", tuple(int(s) for s in self.shape))
         if self.units is not None:
             object.__setattr__(self, "units", Units(*self.units))
+        if isinstance(self.numbers, dict):  # It was stored as plain values.
+            object.__setattr__(self, "numbers", CommonNumbers(**self.numbers))
         if self.kind not in get_args(Kind):
             raise SpaceError(
                 f"variable {self.name!r} has kind {self.kind!r}, expected one of {', '.join(get_args(Kind))}"

@@ -12,12 +12,14 @@ import numpy as np
 
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules, Spans
 from ....games.data.preprocessing.schemas.rules import WINDOW, Rule, comparable
+from ....games.metadata.common_values import common_numbers
 from ....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
-from ....games.variables.variable import FEWEST_ROWS
+from ....games.variables.common_numbers import CommonNumbers
 from ....topology._support.values.mappings import by_key
 from ..protocol import Array, Indices, Mask
 from .curves import Curve, derives_from, fit_curves
-from .marginal import Marginal, holds_codes, inner_range, isolate
+from .knots import after, inner_range
+from .marginal import Marginal, holds_codes, isolate
 
 Codes = Indices
 
@@ -144,7 +146,7 @@ def fit_codings(
     real: int,
     *,
     declared: DeclaredRules,
-    smooth: bool,
+    people: Indices | None,
 ) -> tuple[list[Coding], Cells]:
     """Chooses the codes of all columns.
 
@@ -155,7 +157,7 @@ def fit_codings(
         bins: the number of bins of an ordinary numeric column.
         real: the number of private rows. The private rows come before the received rows.
         declared: the declared rules. A bin begins wherever the result of one of their checks changes.
-        smooth: whether the rows are private, so that no coding may reproduce a rare number.
+        people: the person of each row if the rows are private. No coding then reproduces a rare number.
 
     Returns:
         A pair. The first element holds the coding of each column. The second element is a copy of the training rows. In
@@ -163,21 +165,27 @@ def fit_codings(
     """
     values, present = cells.values.copy(order="F"), cells.states == PRESENT
     sentinels, amounts = [np.zeros(0)] * len(fields), present.copy()
-    fewest = FEWEST_ROWS if smooth else 2
     exact = {k for rule in rules if rule.kind == "determines" for k in rule[1:3]}
     bands = by_key((rule.first, rule.second) for rule in rules if rule.kind == "bands")
     exact = exact.union(*bands.values())
+    commons = [CommonNumbers()] * len(fields)
+    summaries = []
     for j, field in enumerate(fields):
-        if not field.categories and j not in exact and present[:, j].any():
-            values[present[:, j], j], sentinels[j] = isolate(
-                values[present[:, j], j], stepped=field.stepped, smooth=smooth
-            )
-            amounts[:, j] &= ~np.isin(values[:, j], sentinels[j])
-    summaries = [_summary(field, values[amounts[:, j], j], fewest) for j, field in enumerate(fields)]
+        rows = present[:, j]
+        if not field.categories and rows.any():
+            owners = None if people is None else people[rows]
+            commons[j] = field.variable.numbers or _own_numbers(field, values[rows, j], owners)
+            if j not in exact:
+                values[rows, j], sentinels[j] = isolate(
+                    values[rows, j], stepped=field.stepped, common=commons[j], people=owners
+                )
+                amounts[:, j] &= ~np.isin(values[:, j], sentinels[j])
+        summaries.append(_summary(field, values[amounts[:, j], j], None if people is None else commons[j]))
     curves = fit_curves(fields, cells, amounts, rules, exact.union(bands), real)
     bases = {j: base for j, (base, _) in curves.items()}
 
-    below = by_key((rule.second, rule.first) for rule in rules if rule.kind == "precedes")
+    ordered = [(rule.first, rule.second) for rule in rules if rule.kind == "precedes"]
+    partners = by_key([*ordered, *((second, first) for first, second in ordered)])
 
     codings = []
     for j, field in enumerate(fields):
@@ -186,8 +194,9 @@ def fit_codings(
             codings.append(Coding(field.categories, sentinels[j], field.gap_states, known=known))
             continue
         x, w = (values[rows, j], weights[rows]) if rows.any() else (np.array(summaries[j][1:2]), np.ones(1))
-        base = -1 if j in exact or j in bands else _base(j, fields, values, amounts, summaries, below.get(j, []))
+        base = -1 if j in exact or j in bands else _base(j, fields, values, amounts, summaries, partners.get(j, []))
         base, curve = curves.get(j, (-1 if derives_from(base, j, bases) else base, None))
+        cuts = [_band_starts(values, present, j, band) for band in bands.get(j, [])]
         if curve is not None:
             inputs = np.where(amounts[:, base], cells.values[:, base], summaries[base][1])
             rows = rows & (cells.states[:, base] != UNKNOWN) & (curve.covers(inputs) | ~amounts[:, base])
@@ -195,8 +204,13 @@ def fit_codings(
         elif base >= 0:
             bases[j] = base
             x = x - np.where(amounts[rows, base], values[rows, base], summaries[base][1])
-        cuts = [_band_starts(values, present, j, band) for band in bands.get(j, [])]
-        cuts += [declared.cuts(j)] if base < 0 else []
+        else:
+            cuts.append(declared.cuts(j))
+        owners = None if people is None or not rows.any() else people[rows]
+        common = commons[j]
+        if base >= 0:
+            common = _own_numbers(field, x, owners)
+            cuts.append(_range_of_differences(x, amounts[rows, base], stepped=field.stepped))
         marginal = Marginal.fit(
             x,
             w,
@@ -205,7 +219,8 @@ def fit_codings(
             cuts=np.concatenate([[], *cuts]),
             exact=j in exact,
             real=int(rows[:real].sum()),
-            smooth=smooth,
+            common=common,
+            people=owners,
         )
         codings.append(
             Coding(len(marginal), sentinels[j], field.gap_states, marginal, base, summaries[j], known, curve)
@@ -213,16 +228,31 @@ def fit_codings(
     return codings, Cells(values, cells.states)
 
 
-def _summary(field: Field, x: Array, fewest: int) -> tuple[float, float, float, float]:
+def _own_numbers(field: Field, x: Array, people: Indices | None) -> CommonNumbers:
+    """Returns what private numbers have in common, for a column about which the game has decided nothing."""
+    return CommonNumbers() if people is None else common_numbers(x, people, stepped=field.stepped)
+
+
+def _range_of_differences(x: Array, has_base: Mask, *, stepped: bool) -> Array:
+    """Returns the cuts that keep true differences apart from those to the placeholder of a missing base value."""
+    if has_base.all() or not has_base.any():
+        return x[:0]
+    return np.array([x[has_base].min(), after(x[has_base].max(), stepped=stepped)])
+
+
+def _summary(field: Field, x: Array, private: CommonNumbers | None) -> tuple[float, float, float, float]:
     """Returns the lowest value, the median, the highest value and the scale of a column, for `Coding.summary`.
 
     If the column has no numeric values, the lowest value, the median and the highest value are all set to the mean of a
-    standardised column.
+    standardised column. The range of `private` values follows from what they have in common.
     """
     if field.categories or not len(x):
         centre, one = field.to_steps(np.clip([0.0, 1.0], *field.variable.bounds)).tolist()
         return centre, centre, centre, max(one - centre, 1.0)
-    low, high = inner_range(x, fewest, stepped=field.stepped)
+    low, high = inner_range(x, stepped=field.stepped)
+    if private is not None and (known := private.bounds + private.frequent):
+        low = min(known)
+        high = max(known)
     ordered = np.sort(x)
     middle = float(ordered[max(len(x) // 2 - 1, 0) : len(x) // 2 + 1].mean())
     scale = float(np.abs(x - middle).mean()) or 1.0
@@ -246,19 +276,19 @@ def _base(
     values: Array,
     amounts: Mask,
     summaries: Sequence[tuple[float, ...]],
-    below: Sequence[int],
+    partners: Sequence[int],
 ) -> int:
     """Chooses a base column for column j, so that the difference between the two is modelled instead of j itself.
 
     Returns the index of the candidate whose difference from j has the smallest spread, or −1 if no difference is
     clearly easier to model than j.
 
-    The candidates are the columns `below`, whose values never exceed that of column j. If j is a date column,
-    the nearby date columns are candidates too. A base column must have a lower median than j, so the choices cannot
-    form a cycle.
+    The candidates are the `partners`, which are always below or always above column j. If j is a date column, the
+    nearby date columns are candidates too. A base column must have fewer missing values than j, or as many and a lower
+    median, so the choices cannot form a cycle.
     """
     is_date = fields[j].units.unit == "date"
-    candidates = set(below)
+    candidates = set(partners)
     if is_date:
         near = range(max(0, j - WINDOW), min(len(fields), j + WINDOW + 1))
         candidates |= {i for i in near if comparable(fields[i], fields[j])}
@@ -270,7 +300,7 @@ def _base(
         return -1  # adding a difference would not reproduce these values exactly
     best, least = -1, 0.8 * summaries[j][3]
     for i in sorted(candidates):
-        if (summaries[i][1], i) < (summaries[j][1], j):
+        if (-amounts[:, i].sum(), summaries[i][1], i) < (-len(x), summaries[j][1], j):
             differences = x - np.where(amounts[amounts[:, j], i], values[amounts[:, j], i], summaries[i][1])
             if (spread := np.abs(differences - np.median(differences)).mean()) < least:
                 best, least = i, spread

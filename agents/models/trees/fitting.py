@@ -13,7 +13,7 @@ from ....games.data.preprocessing.schemas.rules import find_rules
 from ....games.metadata.grid import UNKNOWN, Cells, Field
 from ....games.variables.variable import FEWEST_ROWS
 from ....topology._support.values.mappings import by_position, without
-from ..protocol import Array, Mask
+from ..protocol import Array, Indices, Mask
 from ..seeding import draw_seed
 from .chain import Chain, encode
 from .clustered.clustering import Clustering, copula_roles, suits_clusters
@@ -51,7 +51,7 @@ def fit_chain(
     effect_scale: float,
     clustered: bool,
     detected: Rules,
-    smooth: bool,
+    people: Indices | None,
 ) -> Chain:
     """Fits the coding and the conditional distribution of every column, and returns the resulting chain.
 
@@ -70,13 +70,15 @@ def fit_chain(
         effect_scale: the scale of the effects of numeric columns on the label; see `Logistic.fit`.
         clustered: whether to draw rows from clusters if these suit the table. They then determine the label.
         detected: which rules are searched for in the rows.
-        smooth: whether the chain must hold no rare number, and less detail.
+        people: the person of each row if the rows are private. The chain then has no rare number, and less detail.
     """
+    smooth = people is not None
     rules = []
     if detected != "declared":
-        rules = find_rules(fields, cells, real, 2 * FEWEST_ROWS if smooth else 2, exact_curves=detected == "exact")
+        repeats = 2 if people is None else 2 * FEWEST_ROWS * len(people) // len(np.unique(people))
+        rules = find_rules(fields, cells, real, repeats, exact_curves=detected == "exact")
     bins = int(np.clip(_BINS * np.sqrt(rows), 6, 32))
-    codings, clipped = fit_codings(fields, cells, weights, rules, bins, real, declared=declared, smooth=smooth)
+    codings, clipped = fit_codings(fields, cells, weights, rules, bins, real, declared=declared, people=people)
     observed = np.asfortranarray(cells.states != UNKNOWN)
     whole = Cells(np.where(observed, clipped.values, imputed.values), imputed.states)
     data = Coded(codings, encode(codings, whole), observed, weights, real)
@@ -85,7 +87,7 @@ def fit_chain(
     ruled = _declared_masks(declared, codings)
     orders = [(rule.first, rule.second) for rule in rules if rule.kind == "precedes"]
     clustering = None
-    inputs, numeric, copula_order = copula_roles(data, order, rules, strength, label, smooth=smooth)
+    inputs, numeric, copula_order = copula_roles(data, order, rules, strength, label)
     if clustered and suits_clusters(data, numeric, label, rows):
         order = copula_order
         clustering = Clustering(data, whole.values, inputs, numeric, label, leaf, rng, smooth=smooth)

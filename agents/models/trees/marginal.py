@@ -5,10 +5,12 @@ from typing import Any, final
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.special import ndtr, ndtri
 
+from ....games.metadata.common_values import count_people, stands_out
+from ....games.variables.common_numbers import CommonNumbers
 from ....games.variables.variable import FEWEST_ROWS
 from ..protocol import Array, Indices, Mask
+from .knots import Knots, Sample, after, inner_range, knots_on_grid, quantile_knots, smooth_knots
 
 _ATOM_ROWS, _ATOM_SHARE = 3, 0.005
 """The thresholds from which a frequent value is reproduced exactly instead of being smoothed.
@@ -22,16 +24,7 @@ _SINGLES = 1 / 3
 A column is treated in this way if at most this fraction of its distinct values occur only once.
 """
 
-_MOST_CODES, _MOST_KNOTS = 1000, 128
-
-_SPARSE, _LISTED, _CLOSED = 1.5, 0.7, 0.95
-"""A private column is a list if its range has so many steps per value, and the share `_LISTED` is not rare.
-
-From the share `_CLOSED` on, its rare values are moved to the nearest common ones, instead of being smoothed.
-"""
-
-_SMOOTH_KNOTS, _BANDWIDTH = 33, 0.7
-"""The knots of a private column, and the width of their kernel in normal scores, which is divided by n^(1/5)."""
+_MOST_CODES = 1000
 
 _FEWEST_REAL = 10
 """The minimum number of private values for classifying a column by these values alone, without the received rows.
@@ -52,16 +45,16 @@ If the column has more than 8 distinct values, no values are sampled from a gap 
 """
 
 
-def isolate(x: Array, *, stepped: bool, smooth: bool) -> tuple[Array, Array]:
+def isolate(x: Array, *, stepped: bool, common: CommonNumbers, people: Indices | None) -> tuple[Array, Array]:
     """Finds the extreme values that lie far from all others.
 
     Returns:
         A pair of arrays. The first array is `x` with one change: if an isolated value occurs only once, it is replaced
         by the nearest ordinary value. The second array holds the isolated values that occur repeatedly, such as −999 or
-        9999-12-31. These values are called sentinels, and are not treated as quantities. With `smooth`, no rare value
-        is a sentinel or a replacement.
+        9999-12-31. These values are called sentinels, and are not treated as quantities. If the values have `people`, no
+        rare value is a sentinel or a replacement.
     """
-    values, counts = np.unique(x, return_counts=True)
+    values, inverse, counts = np.unique(x, return_inverse=True, return_counts=True)
     if len(values) < 8:
         return x, values[:0]
     trim = min(3, len(values) // 4)
@@ -70,8 +63,13 @@ def isolate(x: Array, *, stepped: bool, smooth: bool) -> tuple[Array, Array]:
     low = max((k + 1 for k in holes if k < min(trim, 3)), default=0)
     high = min((k for k in holes if k >= len(values) - 1 - min(trim, 3)), default=len(values) - 1)
     is_ordinary = (values[low] <= x) & (x <= values[high])
-    sentinels = values[((values < values[low]) | (values > values[high])) & (counts >= (FEWEST_ROWS if smooth else 2))]
-    ends = inner_range(x[is_ordinary], FEWEST_ROWS if smooth else 1, stepped=stepped and smooth)
+    is_repeated = counts >= 2
+    ends = values[low], values[high]
+    if people is not None:
+        is_repeated = count_people(inverse, people) >= FEWEST_ROWS
+        ends = inner_range(x[is_ordinary], FEWEST_ROWS, stepped=stepped)
+    is_far = (values < values[low]) | (values > values[high])
+    sentinels = values[is_far & (is_repeated | np.isin(values, common.frequent))]
     return np.where(is_ordinary | np.isin(x, sentinels), x, np.clip(x, *ends)), sentinels
 
 
@@ -81,26 +79,6 @@ def holds_codes(counts: NDArray[Any]) -> bool:
     `counts` has the number of occurrences of each distinct value of the column.
     """
     return len(counts) <= _MOST_CODES and int((counts == 1).sum()) <= _SINGLES * len(counts)
-
-
-def _stands_out(values: Array, counts: NDArray[Any]) -> Mask:
-    """Returns a mask of the integer values that occur far more often than their neighbours.
-
-    The neighbours of a value are the three integers below it and the three integers above it.
-    """
-    below = np.r_[0, np.cumsum(counts)]
-    near = below[np.searchsorted(values, values + 3, "right")] - below[np.searchsorted(values, values - 3)] - counts
-    return np.asarray(counts > near / 3 + 3 * np.sqrt(near / 6 + 1))
-
-
-def inner_range(x: Array, fewest: int = 2, *, stepped: bool) -> tuple[float, float]:
-    """Returns a lower and an upper bound for a column, so that the model need not store its exact minimum and maximum.
-
-    They are the means of the `fewest` smallest values, and of as many largest ones.
-    """
-    ordered = np.sort(x)
-    low, high = float(ordered[:fewest].mean()), float(ordered[-fewest:].mean())
-    return (min(np.ceil(low), np.floor(high)), float(np.floor(high))) if stepped else (low, high)
 
 
 @final
@@ -137,7 +115,8 @@ class Marginal:
         cuts: Array,
         exact: bool,
         real: int,
-        smooth: bool,
+        common: CommonNumbers,
+        people: Indices | None,
     ) -> Marginal:
         """Estimates the distribution of weighted values.
 
@@ -154,40 +133,38 @@ class Marginal:
             real: the number of private values, which come before the received ones. Rounded values repeat by chance
                 among many received rows. Such repetitions alone therefore do not make a value count as frequent, or the
                 column count as a fixed list.
-            smooth: whether the values are private. There must then be at least five, and no rare one is reproduced.
+            common: what is known about the column. Its frequent values and its grid are kept.
+            people: the person of each value, `[n]`, if the values are private. No rare one is then reproduced.
         """
         values, inverse, counts = np.unique(x, return_inverse=True, return_counts=True)
         mass = np.bincount(inverse, weights) / weights.sum()
 
-        codes = holds_codes(counts)
-        atom = (counts > 1) if codes else (counts >= _ATOM_ROWS) & (mass >= _ATOM_SHARE)
         rows = len(x)
-        if stepped and _FEWEST_REAL <= real < len(x):
-            own = np.bincount(inverse[:real], minlength=len(values))
-            if not holds_codes(own[own > 0]):
-                codes, rows = False, real
-                atom = (counts >= _ATOM_ROWS) & (mass >= _ATOM_SHARE) & _stands_out(values, counts)
-        atom |= exact
-        if smooth:
-            codes, atom = _common_values(values, counts, stepped=stepped, exact=exact)
-        holes = values[1:][np.diff(values) > _HOLE * (values[-1] - values[0])]
-        group = np.searchsorted(np.union1d(cuts, holes if len(values) > 8 else []), values, "right")
-        if smooth and not atom.any() and np.bincount(group, counts).max() < FEWEST_ROWS:
-            group[:] = 0
-        knots, below = [np.zeros(0)], [np.zeros(0)]
-        knots_of = _smooth_knots if smooth else _quantile_knots
-        smoothed = np.zeros(len(values), bool)
-        for g in () if codes else np.unique(group[~atom]):
-            members = np.flatnonzero(~atom & (group == g))
-            if smooth and counts[members].sum() < FEWEST_ROWS:
-                continue
-            if len(members) == 1 and counts[members[0]] > 1:
-                atom[members] = True
-            elif len(members) > 1:
-                edges, cdf = knots_of(values[members], mass[members], counts[members], stepped=stepped)
-                knots.append(edges)
-                below.append(mass[smoothed].sum() + cdf)
-                smoothed[members] = True
+        if people is not None:
+            counts = count_people(inverse, people)
+            is_listed = common.is_on_grid(values) & (not common.period)
+            atom = exact & ((counts >= FEWEST_ROWS) | is_listed)
+            codes = bool(atom.any())
+        else:
+            codes = holds_codes(counts)
+            atom = (counts > 1) if codes else (counts >= _ATOM_ROWS) & (mass >= _ATOM_SHARE)
+            if stepped and _FEWEST_REAL <= real < len(x):
+                own = np.bincount(inverse[:real], minlength=len(values))
+                if not holds_codes(own[own > 0]):
+                    codes, rows = False, real
+                    atom = (counts >= _ATOM_ROWS) & (mass >= _ATOM_SHARE) & stands_out(values, counts)
+            atom |= exact
+        atom |= np.isin(values, common.frequent)
+
+        sample = Sample(values, mass, counts, stepped, *(common.bounds or values[[0, -1]]))
+        smoothed = ~atom & (not codes)
+        if people is None:
+            pieces, is_single = _quantile_pieces(sample, smoothed, cuts, common)
+            atom |= is_single & (counts > 1)
+            smoothed &= ~is_single
+        else:
+            smoothed &= bool(common.bounds)
+            pieces = _smooth_pieces(sample.select(smoothed), cuts, common)
         if not (atom.any() or smoothed.any()):
             atom[:] = True
         atoms, held = values[atom], mass[atom]
@@ -197,12 +174,12 @@ class Marginal:
                 np.searchsorted((atoms[1:] + atoms[:-1]) / 2, values[left]), mass[left], len(atoms)
             )
 
-        ends = _after(atoms, stepped=stepped)
-        edges = np.unique(np.concatenate([*knots, atoms, ends]))
+        ends = after(atoms, stepped=stepped)
+        edges = np.unique(np.concatenate([*(piece.edges for piece in pieces), atoms, ends]))
         passed = np.searchsorted(ends, edges, "right")  # the number of atoms below each edge
         cdf = np.r_[0.0, np.cumsum(held)][passed]
-        if smoothed.any():
-            cdf = cdf + np.interp(edges, np.concatenate(knots), np.concatenate(below))
+        for piece in pieces:
+            cdf = cdf + np.interp(edges, *piece)
         cdf /= cdf[-1]
 
         # The other bins divide the remaining probability, which may be small, as in a column that is mostly 0.
@@ -229,7 +206,7 @@ class Marginal:
     @property
     def single(self) -> Mask:
         """A mask of the bins that put nearly all of their probability on one value."""
-        narrow = self.edges[1:] == _after(self.edges[:-1], stepped=self.stepped)
+        narrow = self.edges[1:] == after(self.edges[:-1], stepped=self.stepped)
         largest = np.maximum.reduceat(np.diff(self.cdf) * narrow, self.bins[:-1])
         return np.asarray(largest >= 0.999 * self.shares)
 
@@ -269,67 +246,50 @@ def _half_window(x: Array) -> Array:
     return np.asarray(5e-7 * np.maximum(1.0, np.abs(x)))
 
 
-def _after(x: Array, *, stepped: bool) -> Array:
-    """Returns the next larger integer if `stepped` is True, and otherwise the next larger float."""
-    following = np.nextafter(x, np.inf)
-    return np.maximum(x + 1, following) if stepped else following
+def _quantile_pieces(sample: Sample, chosen: Mask, cuts: Array, common: CommonNumbers) -> tuple[list[Knots], Mask]:
+    """Returns the knots of each group of the `chosen` values, and a mask of the values that are alone in their group."""
+    is_on_grid = common.is_on_grid(sample.values)
+    groups = 2 * np.searchsorted(np.union1d(cuts, _holes(sample.values)), sample.values, "right") + is_on_grid
+    is_single = np.zeros(len(groups), bool)
+    pieces = []
+    for group in np.unique(groups[chosen]):
+        members = np.flatnonzero(chosen & (groups == group))
+        if len(members) == 1:
+            is_single[members] = True
+        elif is_on_grid[members[0]]:
+            pieces.append(knots_on_grid(sample.select(members), common, quantile_knots))
+        else:
+            pieces.append(quantile_knots(sample.select(members)))
+    return pieces, is_single
 
 
-def _quantile_knots(values: Array, mass: Array, counts: NDArray[Any], *, stepped: bool) -> tuple[Array, Array]:
-    """Approximates the cumulative distribution of sorted, weighted values by a piecewise linear function.
+def _smooth_pieces(sample: Sample, cuts: Array, common: CommonNumbers) -> list[Knots]:
+    """Returns the knots of each group of private values. A few values beyond a hole or beside the grid form no group."""
+    holes = _holes(sample.values)
+    below = np.r_[0, sample.counts.cumsum()][np.searchsorted(sample.values, holes)]
+    holes = holes[np.minimum(below, sample.counts.sum() - below) >= FEWEST_ROWS]
+    groups = np.searchsorted(np.union1d(cuts, holes), sample.values, "right")
+    limits = np.r_[-np.inf, np.unique(cuts), np.inf]
+    pieces = []
+    for group in np.unique(groups):
+        own = sample.select(groups == group)
+        k = np.searchsorted(limits, own.values[0], "right")
+        last = limits[k] - 1 if sample.stepped else np.nextafter(limits[k], -np.inf)
+        low, high = np.clip([sample.low, sample.high], limits[k - 1], last)
+        own = own._replace(low=low, high=high)
 
-    Returns the knots of this function, and the probability mass below each knot. The knots increase and lie between the
-    values.
-    """
-    below = np.cumsum(mass)
-    pieces = int(np.clip(counts.sum() // 5, 1, _MOST_KNOTS))
-    levels = (1 - np.cos(np.linspace(0, np.pi, pieces + 1)[1:-1])) / 2  # finer in the tails, which would shrink
-    last = np.unique(np.searchsorted(below, levels * below[-1]))  # the last value of each piece
-    last = last[(last >= 1) & (last < len(values) - 2)]
-    middle = (values[last] + values[last + 1]) / 2
-    ends = np.repeat(values[[0, 1, -2, -1]], np.minimum(counts[[0, 1, -2, -1]], 2)) if len(values) > 2 else values
-    low, high = inner_range(ends, stepped=stepped)
-    knots = np.r_[low, np.floor(middle) + 1 if stepped else middle, _after(np.array([high]), stepped=stepped)]
-    return np.maximum.accumulate(knots), np.r_[0.0, below[last], below[-1]]
-
-
-def _common_values(values: Array, counts: NDArray[Any], *, stepped: bool, exact: bool) -> tuple[bool, Mask]:
-    """Returns whether a private column is a closed list, and a mask of the values that keep their own probability.
-
-    No such value is rare. Unless the column is a list, it must also stand out, because the frequency of an ordinary
-    value on a dense grid would tell whether one more row has it.
-    """
-    common = counts >= FEWEST_ROWS
-    is_sparse = not stepped or np.ptp(values) > _SPARSE * len(values)
-    share = counts[common].sum() / counts.sum()
-    if (exact and common.any()) or (holds_codes(counts) and is_sparse and share >= _LISTED):
-        return exact or bool(share >= _CLOSED), common
-    return False, common & _stands_out(np.arange(len(values), dtype=np.float64), counts)
+        is_off_grid = ~common.is_on_grid(own.values)
+        if common.grid and own.counts[is_off_grid].sum() < FEWEST_ROWS:
+            is_off_grid[:] = False
+        if is_off_grid.any():
+            pieces.append(smooth_knots(own.select(is_off_grid)))
+        if not is_off_grid.all():
+            pieces.append(knots_on_grid(own.select(~is_off_grid), common, smooth_knots))
+    return pieces
 
 
-def _smooth_knots(values: Array, mass: Array, counts: NDArray[Any], *, stepped: bool) -> tuple[Array, Array]:
-    """Like `_quantile_knots`, but each knot is an average of many values, and so are both ends of the range.
-
-    The knots are a local linear regression of the sorted values on their normal scores.
-    """
-    x = np.repeat(values, counts)
-    weights = np.repeat(mass / counts, counts)
-    low, high = inner_range(x, FEWEST_ROWS, stepped=stepped)
-    high = _after(np.array([high]), stepped=stepped)[0]
-    if stepped:  # The rows of a whole number are spread over its step.
-        x += (np.arange(len(x)) - np.repeat(counts.cumsum() - counts, counts) + 0.5) / np.repeat(counts, counts)
-    for extreme in (x[:FEWEST_ROWS], x[-FEWEST_ROWS:]):
-        extreme[:] = extreme.mean()
-    z = ndtri((weights.cumsum() - weights / 2) / weights.sum())
-    levels = np.linspace(z[0], z[-1], _SMOOTH_KNOTS)
-    kernel = np.exp(-(((z - levels[:, None]) / (_BANDWIDTH * len(x) ** -0.2)) ** 2) / 2)
-    kernel /= kernel.sum(axis=1, keepdims=True)
-    centres = kernel @ z
-    centred = z - centres[:, None]
-    slopes = (kernel * centred) @ (x - low) / (kernel * centred**2).sum(axis=1)
-    knots = np.sort(low + kernel @ (x - low) + slopes * (levels - centres))
-    inside = (low < knots) & (knots < high)
-    knots = np.r_[low, knots[inside], high]
-    ranks = np.r_[0.0, ndtr(levels[inside]), 1.0]
-    edges = np.unique(np.r_[np.floor(knots), np.ceil(knots)] if stepped else knots)
-    return edges, np.interp(edges, knots, ranks) * mass.sum()
+def _holes(values: Array) -> Array:
+    """Returns those of some distinct ascending values that follow a wide gap."""
+    if len(values) <= 8:
+        return values[:0]
+    return np.asarray(values[1:][np.diff(values) > _HOLE * (values[-1] - values[0])])

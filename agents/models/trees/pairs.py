@@ -75,9 +75,16 @@ def analyse_pairs(
             chance = (np.minimum(np.outer(rows, columns) / total, 1.0).sum() - np.minimum(rows, 1.0).sum()) / 2
             strength[i][j] = strength[j][i] = float(gain - max(chance, 0.0))
             rule = dependencies.get(frozenset((i, j)))
-            if rule is None and gain < EVIDENCE / 2:
+            has_base = data.codings[j].base == i or data.codings[i].base == j
+            if rule is None and not has_base and gain < EVIDENCE / 2:
                 continue
             mask = _possible(data, i, j, table)
+            if has_base:
+                mask &= (
+                    _differences(data, i, j, table)
+                    if data.codings[j].base == i
+                    else _differences(data, j, i, table.T).T
+                )
             if rule is not None:
                 mask &= _function(data, i, j, table) if rule.first == i else _function(data, j, i, table.T).T
             if not mask.all():
@@ -103,6 +110,18 @@ def _possible(data: Coded, i: int, j: int, table: Array) -> Mask:
         return np.ones(table.shape, bool)
     excluded &= first @ data.table(i, j, slice(data.real)) @ second.T == 0
     return np.asarray(first.T @ excluded @ second == 0)
+
+
+def _differences(data: Coded, base: int, j: int, table: Array) -> Mask:
+    """Returns a mask that excludes, where the base has a value, the differences that occur only where it has none.
+
+    These are differences from a placeholder, and can be as large as the whole range of column j.
+    """
+    amounts = data.codings[base].values
+    bins = data.codings[j].values
+    mask = np.ones(table.shape, bool)
+    mask[:amounts, :bins] = table[:amounts, :bins].any(axis=0) | ~table[amounts:, :bins].any(axis=0)
+    return mask
 
 
 def _function(data: Coded, i: int, j: int, table: Array) -> Mask:

@@ -36,11 +36,11 @@ class Table:
         own: int,
         rng: np.random.Generator,
         *,
-        leaf: int,
+        leaf: float,
         effect_scale: float,
         clustered: bool,
         rules: Rules = "exact",
-        smooth: bool = False,
+        people: Indices | None = None,
         previous: Chain | None = None,
     ) -> Chain:
         """Fits a chain; see `fit_chain` for the options.
@@ -67,7 +67,7 @@ class Table:
             effect_scale=effect_scale,
             clustered=clustered,
             detected=rules,
-            smooth=smooth,
+            people=people,
         )
 
     def within_rules(self, cells: Cells, rng: np.random.Generator, ranks: Indices | None = None) -> Cells:

@@ -7,19 +7,22 @@ import numpy as np
 
 from ....topology._support.notes import Note, not_about
 from ...metadata.columns import Column, column_of
-from ...metadata.grid import EMPTY
 from ...variables.variable import Variable
 from ..dataset import Dataset, values_by_name, with_values
 from ..errors import DataSpecError
 from ..spec import DataSpec
 from ..values import Values
+from .chosen_formats import with_precision
 from .classes import with_integer_names
 from .columns.columns import OTHER, listed, words_of
-from .columns.gap_variables import gap_name, gap_values
+from .columns.gap_variables import empty_cells
 from .columns.known_columns import stand_in
 
 type Chosen = Mapping[str, Sequence[str]]
-"""The categories of each undeclared variable, the commonest first. An empty text means that cells may be empty."""
+"""The categories of each undeclared variable, the commonest first, or the `precisions` of its numbers.
+
+An empty text means that cells may be empty.
+"""
 
 
 def with_chosen(dataset: Dataset, chosen: Chosen, spec: DataSpec) -> Dataset:
@@ -40,21 +43,22 @@ def _with_chosen_variable(dataset: Dataset, name: str, chosen: Sequence[str], sp
     words = [word for word in chosen if word]
     if words and old not in dataset.columns:
         return _with_chosen_numbers(dataset, name, words, spec)
-    is_ambiguous = old.decimals == 0 and old.source_dtype in ("int64", "float64")  # One empty cell decides it.
+    # One empty cell or one fraction decides between these types.
+    is_ambiguous = (old.decimals == 0 or old.kind == "real") and old.source_dtype in ("int64", "float64")
     source_dtype = "" if is_ambiguous else old.source_dtype
     column = replace(old, gap_variable=None, gap_texts=(), gaps=0, constant="", source_dtype=source_dtype)
     notes = dataset.notes
-    if words:
+    if words and old.kind != "categorical":
+        column, parts[name] = with_precision(column, parts[name], words)
+    elif words:
         unlabels = name == dataset.label and spec.preprocessing.detailed_kinds
         column, parts[name] = _recoded(column, parts[name], words, unlabels=unlabels)
         if column.note != old.note:
             notes = (column.note, *not_about(name, notes))
     parts.pop(old.gap_variable or "", None)
     if "" in chosen:
-        column = replace(column, gap_variable=gap_name(name, parts))
-        gap = Variable(str(column.gap_variable), "categorical", categories=EMPTY + 1, gap_of=name)
-        missing = parts[name].missing
-        parts[gap.name] = gap_values(gap, (), [""] * missing.sum(), missing)
+        column, indicator = empty_cells(column, parts[name].missing, parts)
+        parts[indicator.variable.name] = indicator
     columns = tuple(column if one is old else one for one in dataset.columns)
     return with_values(dataset, parts.values(), columns=columns, notes=notes)
 

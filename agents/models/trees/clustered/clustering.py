@@ -17,7 +17,7 @@ from ..coding import Codes
 from ..link import Link
 from ..pairs import Coded
 from .clusters import Clusters
-from .effects import category_effects, group_means
+from .effects import category_effects
 from .gaussians import Smoothing, fit_copula, latent_scores
 
 MOSTLY = 0.6
@@ -42,9 +42,6 @@ _ROWS_IF_LUMPY, _SMOOTHEST = 0.1, 0.02
 """With the usual leaf, a cluster of private rows has 0.1 × columns / `_lumpiness` rows or more, but needs at most five
 for each column. Small clusters of a smooth distribution add nothing but the positions of their rows.
 """
-
-_UNCLIPPED, _RIDGE = 0.8, 0.05
-"""The quantile at which the Mahalanobis distances of private rows are clipped, and the ridge of their covariance."""
 
 _COMPARED_ROWS = 300
 """The number of rows of a class on which `_lumpiness` is measured."""
@@ -72,8 +69,6 @@ def copula_roles(
     rules: Sequence[Rule],
     strength: Sequence[Mapping[int, float]],
     label: int,
-    *,
-    smooth: bool,
 ) -> tuple[list[int], list[int], list[int]]:
     """Returns the inputs of the copula, its columns, and the order of all columns, which begins with the inputs.
 
@@ -85,9 +80,7 @@ def copula_roles(
     numeric = []
     for j in order:
         coding = data.codings[j]
-        # Among private rows, the rare categories are unknown.
-        is_known = data.observed[:, j].mean() >= (MOSTLY if smooth and coding.marginal is None else 1.0)
-        if j == label or j in bands - exact or coding.base >= 0 or not is_known:
+        if j == label or j in bands - exact or coding.base >= 0 or not data.observed[:, j].all():
             continue
         if coding.marginal is None or j in exact:
             inputs.append(j)
@@ -155,9 +148,7 @@ class Clustering:
         self._numeric = numeric
         self._label = label
         self._scores = latent_scores(data, values, inputs, numeric, self._classes, rng)
-        if smooth:
-            self._scores = _clipped(self._scores, self._classes, data.weights)
-        self._effects = category_effects(data, self._scores, self._classes, inputs)
+        self._effects = category_effects(data, self._scores, self._classes, inputs, leaf / 2 if smooth else 0.0)
         residuals = self._scores - self._effects.shifts
         points = np.hstack([residuals, _indicators(data, inputs)])
         classes = data.codings[label].values if label >= 0 else 0
@@ -232,15 +223,6 @@ def _cluster_size(columns: int, classes: int) -> float:
     """
     for_two_classes = _SIZE_PER_COLUMN * (columns - _FREE_COLUMNS)
     return max(_CLUSTER_SIZE, for_two_classes * float(np.sqrt(2 / max(classes, 2))))
-
-
-def _clipped(scores: Array, classes: Codes, weights: Array) -> Array:
-    """Pulls unusual rows towards the mean of their class, because they would leave the clearest traces."""
-    means = group_means(scores, classes, weights)[classes]
-    residuals = scores - means
-    precision = np.linalg.inv(residuals.T @ residuals / len(scores) + _RIDGE * np.eye(scores.shape[1]))
-    distances = np.sqrt((residuals @ precision * residuals).sum(axis=1)) + 1e-12
-    return np.asarray(means + residuals * np.minimum(1.0, np.quantile(distances, _UNCLIPPED) / distances)[:, None])
 
 
 def _lumpiness(scores: Array, classes: Codes, rng: np.random.Generator) -> float:

@@ -25,7 +25,7 @@ class Effects(NamedTuple):
     shifts: Array
 
 
-def category_effects(data: Coded, scores: Array, classes: Codes, inputs: Sequence[int]) -> Effects:
+def category_effects(data: Coded, scores: Array, classes: Codes, inputs: Sequence[int], fewest: float = 0.0) -> Effects:
     """Fits score = mean of the class + Σ_i e_i(c_i) + residual by backfitting, with random effects e_i.
 
     This must precede the clustering. Rows of one cluster have nearly equal scores, so no effect shows among them.
@@ -33,6 +33,7 @@ def category_effects(data: Coded, scores: Array, classes: Codes, inputs: Sequenc
     Arguments:
         data, scores, classes: the codes, the numeric columns, `[n, d]`, and the classes of the training rows.
         inputs: the columns whose categories have effects.
+        fewest: the weight below which a category has no effect, because that would describe single people.
     """
     effects = [np.zeros((len(data.codings[j]), scores.shape[1])) for j in inputs]
     shifts = np.zeros(scores.shape)
@@ -41,7 +42,7 @@ def category_effects(data: Coded, scores: Array, classes: Codes, inputs: Sequenc
         for j, of_input in zip(inputs, effects, strict=True):
             codes = data.codes[:, j]
             shifts -= of_input.take(codes, 0)
-            of_input[: codes.max() + 1] = _shrunk_means(within_class - shifts, codes, data.weights)
+            of_input[: codes.max() + 1] = _shrunk_means(within_class - shifts, codes, data.weights, fewest)
             shifts += of_input.take(codes, 0)
     return Effects(list(inputs), effects, shifts)
 
@@ -52,7 +53,7 @@ def group_means(values: Array, groups: Codes, weights: Array) -> Array:
     return np.asarray(sparse.csc_array((shares, groups, np.arange(len(groups) + 1))) @ values)
 
 
-def _shrunk_means(values: Array, groups: Codes, weights: Array) -> Array:
+def _shrunk_means(values: Array, groups: Codes, weights: Array, fewest: float) -> Array:
     """Returns the empirical Bayes estimates of the groups' deviations from the overall mean, `[groups, d]`.
 
     A one-way analysis of variance estimates the variances within and between the groups. A column in which the groups
@@ -67,4 +68,4 @@ def _shrunk_means(values: Array, groups: Codes, weights: Array) -> Array:
     within = weights @ (values - means.take(groups, 0)) ** 2 / (len(values) - count)
     between = (masses @ means**2 - (count - 1) * within) / (masses.sum() - masses @ masses / masses.sum())
     priors = np.maximum(within / np.maximum(between, 1e-12), _SMALLEST_PRIOR)
-    return np.asarray(means * masses[:, None] / (masses[:, None] + priors))
+    return np.asarray(means * (masses * (masses >= fewest))[:, None] / (masses[:, None] + priors))

@@ -35,6 +35,9 @@ The covariance of a cluster reveals more in a wide table, in a smooth distributi
 _KEPT = 0.35
 """The factor on √rows / columns that gives the part of insignificant correlations that private rows pass on."""
 
+_UNCLIPPED, _RIDGE = 0.8, 0.05
+"""The quantile at which the Mahalanobis distances of private rows are clipped, and the ridge of their covariance."""
+
 _SKEWED = 3.0
 """The skewness from which a column is replaced by its normal scores. A less skewed one is blended with them."""
 
@@ -74,6 +77,9 @@ def fit_copula(
     partitions = len(rows) / len(scores)
     residuals = (scores - effects.shifts)[rows]
     means = group_means(residuals, clusters, data.weights[rows])
+    if smoothing is not None:
+        residuals = means[clusters] + _clipped(residuals - means[clusters], len(scores))
+        means = group_means(residuals, clusters, data.weights[rows])
     centred = np.sqrt(weights) * (residuals - means[clusters])
     scatters = np.stack([part.T @ part for part in np.split(centred, starts[1:])])
     freedom = (masses.sum() - (np.add.reduceat(weights**2, starts) / masses).sum()) / partitions
@@ -114,6 +120,13 @@ def latent_scores(
         rows = data.codes[:, j] < coding.values
         scores[rows, position] = _scores(values[rows, j], coding.marginal)
     return _imputed(data, scores, classes, inputs, rng) if np.isnan(scores).any() else scores
+
+
+def _clipped(residuals: Array, rows: int) -> Array:
+    """Shortens the unusual residuals of rows within their clusters, because these would leave the clearest traces."""
+    precision = np.linalg.inv(residuals.T @ residuals / len(residuals) + _RIDGE * np.eye(residuals.shape[1]))
+    distances = np.sqrt((residuals @ precision * residuals).sum(axis=1)) + 1e-12
+    return np.asarray(residuals * np.minimum(1.0, np.quantile(distances, _UNCLIPPED) / distances)[:, None])
 
 
 def _class_noise(scores: Array, classes: Codes, weights: Array, rng: np.random.Generator) -> Array:

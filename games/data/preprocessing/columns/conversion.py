@@ -10,14 +10,13 @@ from numpy.typing import NDArray
 from .....topology._support.notes import Note, Remedy
 from .....topology._support.values.mappings import without
 from ....metadata.columns import Column, with_units
-from ....variables.variable import FEWEST_ROWS
 from ...errors import DatasetCorrupt, EmptyLabel, abridged, require_few_classes
 from ...free_texts import TEXT_RULE
 from ...values import Values
 from ..schemas.rule_check import add_rules
 from .columns import Table, array_of_cells, key_of, left_out, words_of
 from .encoding import as_declared, with_constant
-from .gap_variables import gap_variable
+from .gap_variables import gap_variable, has_only_rare
 from .identifiers import MOST_CATEGORIES, how_to_keep, is_saved_index
 from .inference import UNUSUAL, Inference, infer_column
 from .number_reader import Conventions, NumberReader, conventions_of
@@ -113,8 +112,7 @@ def add_gap_variables(conversion: Conversion, selection: Selection) -> None:
         name = variable.name
         conversion.variables[k] = Values(with_units(variable, columns[name]), values, missing)
         can_have_gaps = declared[name].fill is None if name in declared else missing.any()
-        # If all categories are rare, a generator can only leave the cells empty.
-        if can_have_gaps or (variable.common == () and (variable.categories or 0) >= FEWEST_ROWS):
+        if can_have_gaps or has_only_rare(variable):
             columns[name], gap = gap_variable(
                 columns[name], selection.cells[name], missing, columns, declared=name in declared
             )

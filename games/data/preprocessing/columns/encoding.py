@@ -11,8 +11,9 @@ from numpy.typing import NDArray
 
 from .....topology._support.notes import Note
 from ....metadata.columns import Column
+from ....metadata.common_values import common_categories
 from ....metadata.dates import date_text
-from ....variables.variable import FEWEST_ROWS, Variable
+from ....variables.variable import Variable
 from ...errors import DatasetCorrupt, DatasetOptionError, abridged
 from ...values import Values
 from ..schemas.schema import DeclaredColumn, unscaled_meaning
@@ -54,8 +55,8 @@ def as_words(table: Table, name: str, words: Words, strange: Mapping[str, int]) 
     gaps = int(missing.sum())
     note = Note(listed(words.words), _gap_note(gaps, strange), alike(words.words), about=name)
     column = Column(name, name, "categorical", words.words, decimals=words.decimals, gaps=gaps, note=note)
-    common = np.flatnonzero(np.bincount(words.rows[~missing]) >= FEWEST_ROWS)
-    variable = Variable(name, "categorical", categories=max(count, 2), common=tuple(common.tolist()))
+    common = common_categories(words.rows[~missing], np.flatnonzero(~missing))
+    variable = Variable(name, "categorical", categories=max(count, 2), common=common)
     return column, Values(variable, np.where(missing, 0, words.rows).astype(np.int32), missing)
 
 

@@ -13,9 +13,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....metadata.columns import Column
+from ....metadata.common_values import common_categories
 from ....metadata.grid import EMPTY, PRESENT
 from ....space import Batch, Space
-from ....variables.variable import Variable
+from ....variables.variable import FEWEST_ROWS, Variable
 from ...values import Values
 from ..schemas.declared_rules import breaks_rules
 from .columns import clean
@@ -58,7 +59,23 @@ def gap_variable(
     texts = tuple(sorted(text for text, count in counts if count >= _REPEATED))
     name = gap_name(column.name, taken)
     variable = Variable(name, "categorical", categories=EMPTY + 1 + len(texts), gap_of=column.variable)
-    return replace(column, gap_variable=name, gap_texts=texts), gap_values(variable, texts, written, missing)
+    data = gap_values(variable, texts, written, missing)
+    if texts:
+        common = common_categories(data.values, np.arange(len(missing)))
+        data = data._replace(variable=replace(variable, common=common))
+    return replace(column, gap_variable=name, gap_texts=texts), data
+
+
+def empty_cells(column: Column, missing: NDArray[np.bool_], taken: Collection[str]) -> tuple[Column, Values]:
+    """Like `gap_variable`, but all missing cells count as empty."""
+    name = gap_name(column.name, taken)
+    variable = Variable(name, "categorical", categories=EMPTY + 1, gap_of=column.variable)
+    return replace(column, gap_variable=name), gap_values(variable, (), [""] * missing.sum(), missing)
+
+
+def has_only_rare(variable: Variable) -> bool:
+    """Returns whether a variable has many categories and no common one, so that its cells can only be sent empty."""
+    return variable.common == () and (variable.categories or 0) >= FEWEST_ROWS
 
 
 def gap_name(column: str, taken: Collection[str]) -> str:

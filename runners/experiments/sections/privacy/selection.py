@@ -9,6 +9,7 @@ from .....games import Dataset, Privacy
 from .....games.data.errors import abridged
 from .....games.data.pipeline import PreparedData
 from .....games.data.preprocessing.chosen_categories import Chosen
+from .....games.data.preprocessing.chosen_formats import UNKNOWN_PRECISION, precisions
 from .....games.data.preprocessing.columns.columns import OTHER
 from .....games.data.spec import DataSpec, Source
 from .....games.families.base import Array
@@ -22,6 +23,12 @@ from .budgets import budgets_of
 
 _FOR_CATEGORIES = 0.75
 """The fraction of the selection's budget for the categories. The rest decides on `OTHER` and on empty cells."""
+
+_FOR_PRECISIONS, _NUMERIC_COLUMN = 0.25, 0.005
+"""The importance of all precisions relative to all categories, and what a numeric column counts in `default_share`.
+
+Both are small, because most rows of a column have the same precision.
+"""
 
 _MOST_UNLABELLED = 0.05
 """The largest fraction of the labelled rows whose classes may go unchosen. The scores leave these rows out."""
@@ -51,7 +58,8 @@ def with_chosen_categories(experiment: Experiment, players: Sequence[Hashable], 
             f"{abridged(list(found), 8)} in data.schema, or the classes in data.classes"
         )
     weights = _row_weights(prepared, {k: budgets.get(players[k]) for k in prepared.parts})
-    share = section.selection or default_share(weights, sum(v.kind == "categorical" for v in found.values()))
+    columns = sum(1.0 if v.kind == "categorical" else _NUMERIC_COLUMN for v in found.values())
+    share = section.selection or default_share(weights, columns)
     strictest = min(budgets.values(), key=lambda budget: budget.delta)
     chosen = _choose(prepared.datasets, list(found), prepared.spec, weights, strictest, share)
     return with_keys(experiment, "privacy", selection=share, categories=chosen)
@@ -85,7 +93,7 @@ def _undeclared(dataset: Dataset, source: Source, spec: DataSpec) -> list[str]:
 def _choose(
     datasets: Sequence[Dataset], names: Sequence[str], spec: DataSpec, weights: Array, strictest: Privacy, share: float
 ) -> Chosen:
-    """Chooses the categories of the named variables from the rows of all data sets; see `frequent_values`.
+    """Chooses the categories or precisions of the named variables from the rows of all data sets; see `frequent_values`.
 
     Raises:
         PrivacyError: the chosen classes leave out too many rows.
@@ -97,18 +105,25 @@ def _choose(
     cells = {name: np.concatenate([_cells(dataset, name) for dataset in datasets]) for name in names}
     chosen: dict[str, list[str]] = {name: [] for name in names}
 
-    factorised = {name: pd.factorize(cells[name], sort=True) for name in names if _is_categorical(datasets, name)}
-    if factorised:
-        codes = np.stack([codes for codes, _ in factorised.values()], axis=1)
-        importance = np.array([max(len(factorised) / 2, 1.0) if name == label else 1.0 for name in factorised])
-        found = frequent_values(codes, importance, weights, strictest, share * (_FOR_CATEGORIES if features else 1))
-        chosen |= {name: factorised[name][1][own].tolist() for name, own in zip(factorised, found, strict=True)}
+    categorical = [name for name in names if _is_categorical(datasets, name)]
+    importance = {name: max(len(categorical) / 2, 1.0) if name == label else 1.0 for name in categorical}
+    numeric = [name for name in names if name not in categorical]
+    if numeric:
+        importance |= dict.fromkeys(numeric, _FOR_PRECISIONS * max(sum(importance.values()), 1.0) / len(numeric))
+    factorised = [pd.factorize(np.where(cells[name] == "", None, cells[name]), sort=True) for name in importance]
+    codes = np.stack([codes for codes, _ in factorised], axis=1)
+    part = share * (_FOR_CATEGORIES if features else 1)
+    found = frequent_values(codes, np.array(list(importance.values())), weights, strictest, part)
+    for name, (_, words), own in zip(importance, factorised, found, strict=True):
+        chosen[name] = words[own].tolist()
+        if name in numeric and not own:
+            chosen[name] = [UNKNOWN_PRECISION]
     if label is not None:
         _require_classes(label, cells[label], chosen[label])
     if not features:
         return chosen
 
-    questions = {(name, OTHER): _are_unchosen(cells[name], chosen[name]) for name in factorised if name != label}
+    questions = {(name, OTHER): _are_unchosen(cells[name], chosen[name]) for name in categorical if name != label}
     if spec.preprocessing.gap_variables:
         questions |= {(name, ""): pd.isna(cells[name]) for name in names}
     if questions:
@@ -122,12 +137,13 @@ def _choose(
 
 
 def _cells(dataset: Dataset, name: str) -> NDArray[np.object_]:
-    """Returns the category of each row, an empty text for any number, and None for a missing value."""
+    """Returns the category of each row, the precision of a number, and None for a missing value."""
     cells = np.full(len(dataset), None, object)
     if name in dataset.batch.space:
-        words = column_of(dataset.batch.space[name], dataset.columns).words
+        column = column_of(dataset.batch.space[name], dataset.columns)
         having = dataset._having(name)
-        cells[having] = np.array(words, object)[dataset.batch[name][having]] if words else ""
+        values = dataset.batch[name][having]
+        cells[having] = np.array(column.words, object)[values] if column.words else precisions(column, values)
     return cells
 
 

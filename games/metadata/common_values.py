@@ -23,8 +23,8 @@ _LONGEST_GRID = 1000
 _ON_GRID, _GAIN = 0.8, 0.25
 """A grid must hold this share of the values, and explain them by so many nats. Working days gain log(7 / 5) = 0.34."""
 
-_LISTED = 0.02
-"""The share from which a value of a fixed list is frequent, even if its neighbours are so too."""
+_FREQUENT = 0.04
+"""A value with significantly more than this share is frequent, even if its neighbours are so too."""
 
 
 def count_people(codes: NDArray[Any], people: _Integers, size: int = 0) -> _Integers:
@@ -54,7 +54,7 @@ def common_numbers(x: _Numbers, people: _Integers, *, stepped: bool) -> CommonNu
     counts = count_people(codes, people)
     found = _best_grid(values, counts, stepped=stepped)
     is_on_grid = found.is_on_grid(values)
-    is_frequent = is_on_grid & (not found.period) & (counts >= _LISTED * counts.sum())
+    is_frequent = counts - 3 * np.sqrt(counts) >= _FREQUENT * counts.sum()
     for alike in (is_on_grid, ~is_on_grid):
         is_frequent[alike] |= stands_out(np.arange(alike.sum(), dtype=np.float64), counts[alike])
     is_frequent &= counts >= FEWEST_ROWS
@@ -90,7 +90,8 @@ def _best_grid(values: _Numbers, counts: _Integers, *, stepped: bool) -> CommonN
 def _gain(candidate: CommonNumbers, values: _Numbers, counts: _Integers, stepped: bool) -> float:
     """Returns the log-likelihood that a grid adds for each value, or 0 if it misses too many.
 
-    The most frequent value does not count, because a column that is mostly 0 would fit any grid.
+    Each point of the grid costs one nat. The most frequent value does not count, because a column that is mostly 0
+    would fit any grid.
     """
     weights = counts * (np.arange(len(counts)) != counts.argmax())
     if not weights.any():
@@ -105,7 +106,8 @@ def _gain(candidate: CommonNumbers, values: _Numbers, counts: _Integers, stepped
     if density >= share:
         return 0.0
     shares = np.array([share, 1 - share])
-    return float(shares @ np.log(np.maximum(shares, 1e-12) / [density, 1 - density]))
+    gain = shares @ np.log(np.maximum(shares, 1e-12) / [density, 1 - density])
+    return float(gain - len(candidate.grid) / weights.sum())
 
 
 def _bounds(x: _Numbers, people: _Integers, *, stepped: bool) -> tuple[float, ...]:

@@ -298,7 +298,7 @@ def _base(
     counts = np.unique(x, return_counts=True)[1]
     if counts.max() > max(_FREQUENT * len(x), 3) or (holds_codes(counts) and not is_date):
         return -1  # adding a difference would not reproduce these values exactly
-    best, least = -1, 0.8 * summaries[j][3]
+    best, least = -1, 0.5 * summaries[j][3]
     for i in sorted(candidates):
         if (-amounts[:, i].sum(), summaries[i][1], i) < (-len(x), summaries[j][1], j):
             differences = x - np.where(amounts[amounts[:, j], i], values[amounts[:, j], i], summaries[i][1])

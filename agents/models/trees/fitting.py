@@ -81,7 +81,7 @@ def fit_chain(
     codings, clipped = fit_codings(fields, cells, weights, rules, bins, real, declared=declared, people=people)
     observed = np.asfortranarray(cells.states != UNKNOWN)
     whole = Cells(np.where(observed, clipped.values, imputed.values), imputed.states)
-    data = Coded(codings, encode(codings, whole), observed, weights, real)
+    data = Coded(codings, encode(codings, whole), observed, weights, real, leaf / 2 if smooth else 0.0)
     strength, allowed = analyse_pairs(data, rules, label)
     order = _drawing_order(codings, strength, label)
     ruled = _declared_masks(declared, codings)

@@ -11,10 +11,11 @@ from ....games.variables.common_numbers import CommonNumbers
 from ....games.variables.variable import FEWEST_ROWS
 from ..protocol import Array
 
-_MOST_KNOTS = 128
+_FEWEST_PIECES, _MOST_KNOTS = 12, 128
+"""A piece has five values, or down to two if there would be fewer pieces than this."""
 
-_SMOOTH_KNOTS, _BANDWIDTH = 33, 0.7
-"""The knots of a private column, and the width of their kernel in normal scores, which is divided by n^(1/5)."""
+_SMOOTH_KNOTS, _BANDWIDTH = 33, 0.17
+"""The knots of a private column, and the width of their kernel in normal scores."""
 
 _TAIL = 0.2
 """The expected number of private values beyond the outermost knot."""
@@ -53,15 +54,17 @@ class Knots(NamedTuple):
 
 def quantile_knots(sample: Sample) -> Knots:
     """Returns knots that lie between the values, of which there must be at least two."""
-    values, mass, counts, stepped, _, _ = sample
+    values, mass, counts, stepped, least, most = sample
     below = np.cumsum(mass)
-    pieces = int(np.clip(counts.sum() // 5, 1, _MOST_KNOTS))
+    pieces = int(np.clip(max(counts.sum() // 5, min(counts.sum() // 2, _FEWEST_PIECES)), 1, _MOST_KNOTS))
     levels = (1 - np.cos(np.linspace(0, np.pi, pieces + 1)[1:-1])) / 2  # finer in the tails, which would shrink
     last = np.unique(np.searchsorted(below, levels * below[-1]))  # the last value of each piece
     last = last[(last >= 1) & (last < len(values) - 2)]
     middle = (values[last] + values[last + 1]) / 2
     ends = np.repeat(values[[0, 1, -2, -1]], np.minimum(counts[[0, 1, -2, -1]], 2)) if len(values) > 2 else values
     low, high = inner_range(ends, stepped=stepped)
+    low = max(min(low, least), values[0])
+    high = min(max(high, most), values[-1])
     knots = np.r_[low, np.floor(middle) + 1 if stepped else middle, after(high, stepped=stepped)]
     return Knots(np.maximum.accumulate(knots), np.r_[0.0, below[last], below[-1]])
 
@@ -91,7 +94,7 @@ def smooth_knots(sample: Sample) -> Knots:
     x[-FEWEST_ROWS:] = upper[::-1]
 
     levels = np.linspace(1, -1, _SMOOTH_KNOTS) * ndtri(_TAIL / len(x))
-    kernel = np.exp(-(((z - levels[:, None]) / (_BANDWIDTH * len(x) ** -0.2)) ** 2) / 2)
+    kernel = np.exp(-(((z - levels[:, None]) / _BANDWIDTH) ** 2) / 2)
     kernel /= kernel.sum(axis=1, keepdims=True)
     centres = kernel @ z
     centred = z - centres[:, None]
@@ -108,6 +111,21 @@ def smooth_knots(sample: Sample) -> Knots:
     return Knots(edges, np.interp(edges, knots, ranks) * mass.sum())
 
 
+def knots_between(sample: Sample, taken: Array, knots_of: Callable[[Sample], Knots]) -> Knots:
+    """Applies `knots_of` as if the ascending whole numbers `taken` did not exist. They have their own probabilities."""
+    taken = np.setdiff1d(taken, sample.values)
+    if not sample.stepped or not len(taken):
+        return knots_of(sample)
+    values = sample.values - taken.searchsorted(sample.values)
+    high = sample.high - taken.searchsorted(sample.high, "right")
+    low = min(sample.low - taken.searchsorted(sample.low), high)
+    knots = knots_of(sample._replace(values=values, low=low, high=high))
+    slots = taken - np.arange(len(taken))
+    edges = np.union1d(knots.edges, slots.clip(knots.edges[0], knots.edges[-1]))
+    both_sides = np.c_[edges + slots.searchsorted(edges), edges + slots.searchsorted(edges, "right")]
+    return Knots(both_sides.ravel()[1:-1], np.repeat(np.interp(edges, *knots), 2)[1:-1])
+
+
 def knots_on_grid(sample: Sample, common: CommonNumbers, knots_of: Callable[[Sample], Knots]) -> Knots:
     """Applies `knots_of` to the positions of the values on a grid, so that only its points have a probability."""
     positions, merged = np.unique(common.position_of(sample.values).round(), return_inverse=True)
@@ -116,7 +134,9 @@ def knots_on_grid(sample: Sample, common: CommonNumbers, knots_of: Callable[[Sam
     low, high = common.position_of(np.array([sample.low, sample.high]))
     mass = np.bincount(merged, sample.mass)
     counts = np.bincount(merged, sample.counts).astype(np.int64)
-    edges, below = knots_of(Sample(positions, mass, counts, True, min(np.ceil(low), np.floor(high)), np.floor(high)))
+    numbered = Sample(positions, mass, counts, True, min(np.ceil(low), np.floor(high)), np.floor(high))
+    frequent = np.array(common.frequent)
+    edges, below = knots_between(numbered, common.position_of(frequent[common.is_on_grid(frequent)]), knots_of)
     if edges[-1] - edges[0] > 2 * _MOST_POINTS:
         return knots_of(sample)
     every = np.arange(edges[0], edges[-1] + 1)
@@ -149,7 +169,7 @@ def _tail_line(x: Array, z: Array) -> Array:
 
 
 def _coarse_knots(sample: Sample) -> Knots:
-    """Spreads each value over a wide range that depends only on the bounds. Positive amounts get ranges of one ratio."""
+    """Spreads each value over a wide range that depends only on the bounds. Positive bounds give equal ratios."""
     end = after(sample.high, stepped=sample.stepped)
     edges = (np.geomspace if sample.low > 0 else np.linspace)(sample.low, end, _COARSE_RANGES + 1)
     edges = np.unique(edges.round() if sample.stepped else edges)

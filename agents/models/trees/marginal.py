@@ -10,7 +10,7 @@ from ....games.metadata.common_values import count_people, stands_out
 from ....games.variables.common_numbers import CommonNumbers
 from ....games.variables.variable import FEWEST_ROWS
 from ..protocol import Array, Indices, Mask
-from .knots import Knots, Sample, after, inner_range, knots_on_grid, quantile_knots, smooth_knots
+from .knots import Knots, Sample, after, inner_range, knots_between, knots_on_grid, quantile_knots, smooth_knots
 
 _ATOM_ROWS, _ATOM_SHARE = 3, 0.005
 """The thresholds from which a frequent value is reproduced exactly instead of being smoothed.
@@ -51,8 +51,8 @@ def isolate(x: Array, *, stepped: bool, common: CommonNumbers, people: Indices |
     Returns:
         A pair of arrays. The first array is `x` with one change: if an isolated value occurs only once, it is replaced
         by the nearest ordinary value. The second array holds the isolated values that occur repeatedly, such as −999 or
-        9999-12-31. These values are called sentinels, and are not treated as quantities. If the values have `people`, no
-        rare value is a sentinel or a replacement.
+        9999-12-31. These values are called sentinels, and are not treated as quantities. If the values have `people`,
+        no rare value is a sentinel or a replacement.
     """
     values, inverse, counts = np.unique(x, return_inverse=True, return_counts=True)
     if len(values) < 8:
@@ -156,7 +156,7 @@ class Marginal:
             atom |= exact
         atom |= np.isin(values, common.frequent)
 
-        sample = Sample(values, mass, counts, stepped, *(common.bounds or values[[0, -1]]))
+        sample = Sample(values, mass, counts, stepped, *(common.bounds or inner_range(x, stepped=stepped)))
         smoothed = ~atom & (not codes)
         if people is None:
             pieces, is_single = _quantile_pieces(sample, smoothed, cuts, common)
@@ -247,7 +247,7 @@ def _half_window(x: Array) -> Array:
 
 
 def _quantile_pieces(sample: Sample, chosen: Mask, cuts: Array, common: CommonNumbers) -> tuple[list[Knots], Mask]:
-    """Returns the knots of each group of the `chosen` values, and a mask of the values that are alone in their group."""
+    """Returns the knots of each group of the `chosen` values, and a mask of those that are alone in their group."""
     is_on_grid = common.is_on_grid(sample.values)
     groups = 2 * np.searchsorted(np.union1d(cuts, _holes(sample.values)), sample.values, "right") + is_on_grid
     is_single = np.zeros(len(groups), bool)
@@ -259,12 +259,12 @@ def _quantile_pieces(sample: Sample, chosen: Mask, cuts: Array, common: CommonNu
         elif is_on_grid[members[0]]:
             pieces.append(knots_on_grid(sample.select(members), common, quantile_knots))
         else:
-            pieces.append(quantile_knots(sample.select(members)))
+            pieces.append(knots_between(sample.select(members), np.array(common.frequent), quantile_knots))
     return pieces, is_single
 
 
 def _smooth_pieces(sample: Sample, cuts: Array, common: CommonNumbers) -> list[Knots]:
-    """Returns the knots of each group of private values. A few values beyond a hole or beside the grid form no group."""
+    """Returns the knots of each group of private values. A few beyond a hole or beside the grid form no group."""
     holes = _holes(sample.values)
     below = np.r_[0, sample.counts.cumsum()][np.searchsorted(sample.values, holes)]
     holes = holes[np.minimum(below, sample.counts.sum() - below) >= FEWEST_ROWS]
@@ -282,7 +282,7 @@ def _smooth_pieces(sample: Sample, cuts: Array, common: CommonNumbers) -> list[K
         if common.grid and own.counts[is_off_grid].sum() < FEWEST_ROWS:
             is_off_grid[:] = False
         if is_off_grid.any():
-            pieces.append(smooth_knots(own.select(is_off_grid)))
+            pieces.append(knots_between(own.select(is_off_grid), np.array(common.frequent), smooth_knots))
         if not is_off_grid.all():
             pieces.append(knots_on_grid(own.select(~is_off_grid), common, smooth_knots))
     return pieces

@@ -30,6 +30,7 @@ class Coded:
         observed: a mask of the cells that were observed, `[n, columns]`.
         weights: the weight of each row, `[n]`. The weights sum to the effective number of rows.
         real: the number of private rows. The private rows come before the received rows.
+        fewest: the weight below which a category has no effect on other columns, as that would describe single people.
     """
 
     codings: Sequence[Coding]
@@ -37,6 +38,7 @@ class Coded:
     observed: Mask
     weights: Array
     real: int
+    fewest: float = 0.0
 
     def table(self, i: int, j: int, rows: slice = slice(None)) -> Array:
         """Returns the weighted contingency table of two columns over the rows in which both were observed."""

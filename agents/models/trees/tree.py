@@ -154,6 +154,7 @@ def _features(data: Coded, column: int, target: int) -> list[Matrix]:
         table = table[:, np.argsort(-table.sum(axis=0), kind="stable")[:_MOST_CLASSES]]
     overall = table.sum(axis=0) / (sizes.sum() or 1.0)
     deviations = (table - sizes * overall) / (sizes + 5.0)  # rare categories are placed near the centre
+    deviations *= sizes >= data.fewest
     _, axes = np.linalg.eigh(deviations.T @ (sizes * deviations))
     return [(deviations @ axis).astype(np.float32) for axis in axes.T[::-1][: 2 if len(goal) > 2 else 1]]
 

@@ -17,7 +17,7 @@ from ..task import Task
 from .people import people_rows
 from .sources import sources_of
 from .stand_ins import draw_stand_ins
-from .withheld import filled, with_indicators, without_rare
+from .withheld import filled, thinned, with_indicators, without_rare
 
 _EFFECT_SCALE = 2.0
 """The label is regularised less than in a generator, because a model of the stand-ins regularises it again."""
@@ -43,6 +43,7 @@ def protected_table(task: Task, private: Sequence[Batch]) -> list[Source]:
     chain = with_indicators(table, rows.cells).fit(
         rows, len(rows), rng, leaf=leaf, effect_scale=_EFFECT_SCALE, clustered=True, people=chosen.people
     )
+    chain = thinned(table, chain, rows.cells, chosen.people, rng)
     stand_ins = draw_stand_ins(table, chain, chosen._replace(rows=rows), rng)
     return sources_of(table, WeightedRows(filled(table, chain, stand_ins.cells, rng), stand_ins.weights), rng)
 

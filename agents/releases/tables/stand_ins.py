@@ -31,6 +31,9 @@ _WIDEST = 20
 _ENOUGH = 4000
 """Beyond this number, the stand-ins do not outnumber the private rows."""
 
+_MOST_OF_CLUSTERS = 2.0
+"""The most stand-ins per person that clusters give. More would show where each small cluster lies."""
+
 _CANDIDATES, _BALANCED_CATEGORIES = 3, 8
 """The rows that are drawn for each stand-in, and the number of a column's categories whose shares are kept."""
 
@@ -65,15 +68,19 @@ def draw_stand_ins(table: Table, chain: Chain, private: PeopleRows, rng: np.rand
 def _counts(sizes: Array, chain: Chain) -> Codes:
     """Returns the number of stand-ins of each class, given the number of people in each.
 
-    A model reveals more about a row the fewer rows it has for each parameter. Pruned trees have a few parameters for
-    each column, and clusters have a covariance matrix for each class.
+    A model reveals more about a row the fewer rows it has for each parameter. Pruned trees have about one for each
+    category or bin, and clusters have a covariance matrix for each class.
     """
     columns = len(chain.codings)
     rows_needed = _ROWS_PER_COLUMN * columns * max(1.0, columns / _VERY_WIDE)
-    ratios = np.full(len(sizes), sizes.sum() / rows_needed)
-    if chain.clusters is not None:
+    highest = max(1.0, _ENOUGH / sizes.sum())
+    if chain.clusters is None:
+        codes = sum(np.count_nonzero(link.tree.table.any(axis=0)) - 1 for link in chain.links)
+        ratios = np.full(len(sizes), (sizes.sum() / (_ROWS_PER_COLUMN * max(codes, 1))) ** 2)
+    else:
         ratios = (sizes / min(len(chain.clusters.copula.columns), _WIDEST) ** 2) ** 2
-    ratios = ratios.clip(np.minimum(sizes / rows_needed, _LOWEST_RATIO), max(1.0, _ENOUGH / sizes.sum()))
+        highest = min(highest, _MOST_OF_CLUSTERS)
+    ratios = ratios.clip(np.minimum(sizes / rows_needed, _LOWEST_RATIO), highest)
     return np.asarray(np.ceil(sizes * ratios), np.int64)
 
 
@@ -107,7 +114,7 @@ def _balanced(chain: Chain, drawn: Cells, classes: Codes, counts: Codes, shares:
 
 
 def _lacking(fields: Sequence[Field], private: Cells, drawn: Cells, label: int) -> Cells:
-    """Returns a row for each class and declared category that the `drawn` rows have missed. Its other cells are unknown."""
+    """Returns a row of unknown cells for each class and declared category that the `drawn` rows have missed."""
     missed = []
     for j, field in enumerate(fields):
         if j == label or (field.categories and field.variable.common is None):

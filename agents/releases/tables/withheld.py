@@ -12,10 +12,16 @@ from ....games import Space, Variable
 from ....games.metadata.common_values import count_people
 from ....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells
 from ....games.variables.variable import FEWEST_ROWS
-from ...models.protocol import Indices
+from ...models.protocol import Array, Indices, Mask
 from ...models.trees import inference
 from ...models.trees.chain import Chain
 from ...models.trees.table import Table
+
+_FEW_RARE, _RARE_PER_PERSON = 10, 0.05
+"""So many categories, or so many for each person, may be rare at a site before they are thinned."""
+
+_NEVER = 1e-15
+"""The factor on the probability of a code that is generated only if the rest of its row allows no other."""
 
 
 def without_rare(table: Table, cells: Cells, people: Indices) -> Cells:
@@ -52,6 +58,31 @@ def with_indicators(table: Table, cells: Cells) -> Table:
     return Table(Space((*space, *added)), label)
 
 
+def thinned(table: Table, chain: Chain, cells: Cells, people: Indices, rng: np.random.Generator) -> Chain:
+    """Returns a chain that generates only a random part of the categories that are rare at the site, if it has many.
+
+    Together, such categories would identify their people. A category that is kept with the probability p becomes 1/p
+    times as frequent, so its share is right on average over sites (Horvitz–Thompson).
+    """
+    counts = {}
+    for j, field in enumerate(table.grid.fields):
+        if j != table.label and field.variable.common is not None:
+            is_present = cells.states[:, j] == PRESENT
+            counts[j] = count_people(cells.values[is_present, j], people[is_present], len(chain.codings[j]))
+    rare = sum(np.count_nonzero((own > 0) & (own < FEWEST_ROWS)) for own in counts.values())
+    fewest = min(rare / max(_FEW_RARE, _RARE_PER_PERSON * len(np.unique(people))), FEWEST_ROWS)
+    if fewest <= 1:
+        return chain
+
+    links = []
+    for link in chain.links:
+        if link.column in counts:
+            chances = np.where(counts[link.column] > 0, np.minimum(counts[link.column] / fewest, 1.0), 1.0)
+            link = replace(link, factors=link.factors * np.where(_sampled(chances, rng), 1 / chances, _NEVER))
+        links.append(link)
+    return replace(chain, links=links)
+
+
 def filled(table: Table, chain: Chain, cells: Cells, rng: np.random.Generator) -> Cells:
     """Draws common categories for the empty cells that `table` cannot hold, given the other cells of their rows."""
     columns = _emptied(table, cells)
@@ -59,9 +90,11 @@ def filled(table: Table, chain: Chain, cells: Cells, rng: np.random.Generator) -
         return cells
     links = []
     for link in chain.links:
-        if table.grid.fields[link.column].gap is None:
-            is_value = np.arange(len(link.factors)) < chain.codings[link.column].filled
-            link = replace(link, factors=link.factors * np.where(is_value, 1.0, 1e-30))
+        j = link.column
+        if j in columns:
+            is_empty = cells.states[:, j] == EMPTY
+            counts = np.bincount(cells.values[~is_empty, j].astype(np.int64), minlength=len(link.factors) - 1)
+            link = replace(link, factors=link.factors * np.r_[_increases(counts, is_empty.sum()), _NEVER**2])
         links.append(link)
 
     is_withheld = np.zeros(cells.states.shape, bool)
@@ -72,6 +105,27 @@ def filled(table: Table, chain: Chain, cells: Cells, rng: np.random.Generator) -
     values = cells.values.copy()
     values[is_withheld] = completed.values[is_withheld[rows]]
     return Cells(values, np.where(is_withheld, PRESENT, cells.states))
+
+
+def _increases(counts: Indices, added: int) -> Array:
+    """Returns the relative growth of each category when cells are divided evenly, but none grows by more than itself.
+
+    A division in proportion to the counts would give nearly all rare answers to the commonest one.
+
+    >>> _increases(np.array([90, 6, 1]), 7).round(2).tolist()
+    [0.03, 0.5, 1.0]
+    """
+    levels = np.unique(np.r_[0, counts])
+    level = np.interp(added, np.minimum(counts, levels[:, None]).sum(axis=1), levels)
+    return np.asarray(np.minimum(1.0, max(level, 1.0) / np.maximum(counts, 1)))
+
+
+def _sampled(chances: Array, rng: np.random.Generator) -> Mask:
+    """Chooses each entry with its chance, and as many as expected, by systematic sampling in a random order."""
+    order = rng.permutation(len(chances))
+    is_chosen = np.zeros(len(chances), bool)
+    is_chosen[order] = np.diff(np.floor(rng.random() + chances[order].cumsum()), prepend=0.0) > 0
+    return is_chosen | (chances == 1)
 
 
 def _emptied(table: Table, cells: Cells) -> list[int]:

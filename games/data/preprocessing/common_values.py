@@ -41,7 +41,7 @@ def with_common_values(datasets: Sequence[Dataset], groups: Sequence[str | None]
 
 
 def _people(datasets: Sequence[Dataset], groups: Sequence[str | None]) -> list[NDArray[np.int64]]:
-    """Numbers the people of all data sets. A key means the same person everywhere, and an empty one a further person."""
+    """Numbers the people of all data sets. A key is the same person everywhere, and an empty one a further person."""
     sizes = [len(dataset) for dataset in datasets]
     people = np.arange(sum(sizes))
     if any(groups):

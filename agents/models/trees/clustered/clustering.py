@@ -17,7 +17,7 @@ from ..coding import Codes
 from ..link import Link
 from ..pairs import Coded
 from .clusters import Clusters
-from .effects import category_effects
+from .effects import category_effects, group_means
 from .gaussians import Smoothing, fit_copula, latent_scores
 
 MOSTLY = 0.6
@@ -42,6 +42,12 @@ _ROWS_IF_LUMPY, _SMOOTHEST = 0.1, 0.02
 """With the usual leaf, a cluster of private rows has 0.1 × columns / `_lumpiness` rows or more, but needs at most five
 for each column. Small clusters of a smooth distribution add nothing but the positions of their rows.
 """
+
+_UNUSUAL_ROWS, _MOST_UNUSUAL = 4, 0.35
+"""This multiple of columns² private rows count as unusual and weigh less, but at most this share of them."""
+
+_RIDGE = 0.05
+"""The ridge of the covariance with which unusual rows are found."""
 
 _COMPARED_ROWS = 300
 """The number of rows of a class on which `_lumpiness` is measured."""
@@ -141,30 +147,32 @@ class Clustering:
         if label >= 0:
             rows = data.observed[:, label]
             real = int(rows[: data.real].sum())
-            data = Coded(data.codings, data.codes[rows], data.observed[rows], data.weights[rows], real)
+            data = Coded(data.codings, data.codes[rows], data.observed[rows], data.weights[rows], real, data.fewest)
             values = values[rows]
             self._classes = data.codes[:, label]
         self._data = data
         self._numeric = numeric
         self._label = label
         self._scores = latent_scores(data, values, inputs, numeric, self._classes, rng)
-        self._effects = category_effects(data, self._scores, self._classes, inputs, leaf / 2 if smooth else 0.0)
+        self._effects = category_effects(data, self._scores, self._classes, inputs)
         residuals = self._scores - self._effects.shifts
         points = np.hstack([residuals, _indicators(data, inputs)])
         classes = data.codings[label].values if label >= 0 else 0
         size = _cluster_size(len(numeric), classes)
         self._smoothing = None
+        weights = data.weights
         if smooth:
+            weights = _robust_weights(residuals, self._classes, data.weights)
             is_diagonal = label >= 0 and not _are_dependent(residuals, self._classes)
             rows_needed = _ROWS_IF_LUMPY * len(numeric) / max(_lumpiness(residuals, self._classes, rng), _SMOOTHEST)
-            self._smoothing = Smoothing(rows_needed, is_diagonal)
+            self._smoothing = Smoothing(rows_needed, is_diagonal, weights)
             size = np.inf if is_diagonal else max(size, rows_needed / USUAL_LEAF)
         leaf = max(size * leaf, data.weights.sum() / _FINEST)
         leaf *= 1 - 1e-9  # Sums of equal weights are inexact.
         self._members: list[Codes] = []
         for _ in range(_PARTITIONS):
             if len(self._members) < min(_USUAL_CLUSTERS, _USUAL_VALUES / len(numeric) ** 2):
-                self._members += partition(points, self._classes, data.weights, leaf, rng)
+                self._members += partition(points, self._classes, weights, leaf, rng)
         members = np.concatenate(self._members)
         starts = np.cumsum([0, *map(len, self._members)])
         self._by_cluster = sparse.csr_array((data.weights[members], members, starts))
@@ -223,6 +231,19 @@ def _cluster_size(columns: int, classes: int) -> float:
     """
     for_two_classes = _SIZE_PER_COLUMN * (columns - _FREE_COLUMNS)
     return max(_CLUSTER_SIZE, for_two_classes * float(np.sqrt(2 / max(classes, 2))))
+
+
+def _robust_weights(scores: Array, classes: Codes, weights: Array) -> Array:
+    """Lowers the weights of unusual rows, because they would leave the clearest traces. Each class keeps its total.
+
+    Moving these rows towards the mean instead would heap them up, and so separate related columns in the tails.
+    """
+    residuals = scores - group_means(scores, classes, weights)[classes]
+    precision = np.linalg.inv(residuals.T @ residuals / len(scores) + _RIDGE * np.eye(scores.shape[1]))
+    squares = (residuals @ precision * residuals).sum(axis=1) + 1e-12
+    unusual = min(_MOST_UNUSUAL, _UNUSUAL_ROWS * scores.shape[1] ** 2 / len(scores))
+    lowered = weights * np.clip(np.quantile(squares, 1 - unusual) / squares, 1e-2, 1.0) ** 3
+    return np.asarray(lowered * np.bincount(classes, weights)[classes] / np.bincount(classes, lowered)[classes])
 
 
 def _lumpiness(scores: Array, classes: Codes, rng: np.random.Generator) -> float:

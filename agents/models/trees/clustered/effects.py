@@ -25,7 +25,7 @@ class Effects(NamedTuple):
     shifts: Array
 
 
-def category_effects(data: Coded, scores: Array, classes: Codes, inputs: Sequence[int], fewest: float = 0.0) -> Effects:
+def category_effects(data: Coded, scores: Array, classes: Codes, inputs: Sequence[int]) -> Effects:
     """Fits score = mean of the class + Σ_i e_i(c_i) + residual by backfitting, with random effects e_i.
 
     This must precede the clustering. Rows of one cluster have nearly equal scores, so no effect shows among them.
@@ -33,7 +33,6 @@ def category_effects(data: Coded, scores: Array, classes: Codes, inputs: Sequenc
     Arguments:
         data, scores, classes: the codes, the numeric columns, `[n, d]`, and the classes of the training rows.
         inputs: the columns whose categories have effects.
-        fewest: the weight below which a category has no effect, because that would describe single people.
     """
     effects = [np.zeros((len(data.codings[j]), scores.shape[1])) for j in inputs]
     shifts = np.zeros(scores.shape)
@@ -42,7 +41,7 @@ def category_effects(data: Coded, scores: Array, classes: Codes, inputs: Sequenc
         for j, of_input in zip(inputs, effects, strict=True):
             codes = data.codes[:, j]
             shifts -= of_input.take(codes, 0)
-            of_input[: codes.max() + 1] = _shrunk_means(within_class - shifts, codes, data.weights, fewest)
+            of_input[: codes.max() + 1] = _shrunk_means(within_class - shifts, codes, data.weights, data.fewest)
             shifts += of_input.take(codes, 0)
     return Effects(list(inputs), effects, shifts)
 

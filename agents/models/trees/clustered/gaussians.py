@@ -35,8 +35,8 @@ The covariance of a cluster reveals more in a wide table, in a smooth distributi
 _KEPT = 0.35
 """The factor on √rows / columns that gives the part of insignificant correlations that private rows pass on."""
 
-_UNCLIPPED, _RIDGE = 0.8, 0.05
-"""The quantile at which the Mahalanobis distances of private rows are clipped, and the ridge of their covariance."""
+_SMALL_SITE = 900
+"""This divided by the rows replaces √rows if it is larger. The few stand-ins of a small site hide its correlations."""
 
 _SKEWED = 3.0
 """The skewness from which a column is replaced by its normal scores. A less skewed one is blended with them."""
@@ -51,10 +51,17 @@ _SIMULATED = 8000
 
 
 class Smoothing(NamedTuple):
-    """How many `rows` a cluster of private rows needs, and whether its columns are taken to be independent."""
+    """How the clusters of private rows are estimated.
+
+    Arguments:
+        rows: the number of rows that a cluster needs.
+        is_diagonal: whether the columns are taken to be independent.
+        weights: the weight of each row in the mean and the covariance of its clusters, `[n]`.
+    """
 
     rows: float
     is_diagonal: bool
+    weights: Array
 
 
 def fit_copula(
@@ -72,14 +79,11 @@ def fit_copula(
     sizes = np.array([len(one) for one in members])
     starts = np.cumsum(sizes) - sizes
     clusters = np.repeat(np.arange(len(members)), sizes)
-    weights = data.weights[rows, None]
+    weights = (data.weights if smoothing is None else smoothing.weights)[rows, None]
     masses = np.add.reduceat(weights, starts)
     partitions = len(rows) / len(scores)
     residuals = (scores - effects.shifts)[rows]
-    means = group_means(residuals, clusters, data.weights[rows])
-    if smoothing is not None:
-        residuals = means[clusters] + _clipped(residuals - means[clusters], len(scores))
-        means = group_means(residuals, clusters, data.weights[rows])
+    means = group_means(residuals, clusters, weights[:, 0])
     centred = np.sqrt(weights) * (residuals - means[clusters])
     scatters = np.stack([part.T @ part for part in np.split(centred, starts[1:])])
     freedom = (masses.sum() - (np.add.reduceat(weights**2, starts) / masses).sum()) / partitions
@@ -96,8 +100,11 @@ def fit_copula(
         covariances *= np.eye(len(columns))
     means += _class_noise(scores, classes, data.weights, rng)[class_of]
     covariances += _SMALLEST_VARIANCE * np.eye(len(columns))
+    roots = np.linalg.cholesky(covariances)
+    if smoothing is not None:  # One more standard error hides which rows a cluster has.
+        means += np.einsum("kij,kj->ki", roots, rng.standard_normal(means.shape)) / np.sqrt(masses)
 
-    drawn = np.searchsorted(weights.cumsum(), (np.arange(_SIMULATED) + 0.5) / _SIMULATED * weights.sum())
+    drawn = np.searchsorted(normalised(data.weights[rows]).cumsum(), (np.arange(_SIMULATED) + 0.5) / _SIMULATED)
     noise = rng.standard_normal(_SIMULATED)
     quantiles = np.empty((len(columns), len(LEVELS)))
     for position, j in enumerate(columns):
@@ -105,28 +112,33 @@ def fit_copula(
         z = means[clusters[drawn], position] + effects.shifts[rows[drawn], position] + deviations * noise
         z = np.sort(z[data.codes[rows[drawn], j] < data.codings[j].values])
         quantiles[position] = np.interp(ndtr(LEVELS), np.linspace(0, 1, len(z)), z)
-    roots = np.linalg.cholesky(covariances).astype(np.float32)
-    return Copula(list(columns), means, roots, effects.inputs, effects.tables, quantiles)
+    return Copula(list(columns), means, roots.astype(np.float32), effects.inputs, effects.tables, quantiles)
 
 
 def latent_scores(
     data: Coded, values: Array, inputs: Sequence[int], columns: Sequence[int], classes: Codes, rng: np.random.Generator
 ) -> Array:
-    """Returns the numeric columns on a standard scale without long tails, `[n, d]`. Missing numbers are imputed."""
-    scores = np.full((len(values), len(columns)), np.nan)
+    """Returns the numeric columns on a standard scale without long tails, `[n, d]`. Missing numbers are imputed.
+
+    The values themselves keep linear relations and the distances between groups, but their normal scores suit a
+    Gaussian if they have a long tail. The tail counts only as far as the categories and the class do not explain it.
+    """
+    is_amount = data.codes[:, columns] < [data.codings[j].values for j in columns]
+    plain = np.zeros(is_amount.shape)
     for position, j in enumerate(columns):
-        coding = data.codings[j]
-        assert coding.marginal is not None
-        rows = data.codes[:, j] < coding.values
-        scores[rows, position] = _scores(values[rows, j], coding.marginal)
+        plain[is_amount[:, position], position] = _standardised(values[is_amount[:, position], j])
+    residuals = plain - category_effects(data, plain, classes, inputs).shifts
+    residuals -= group_means(residuals, classes, data.weights)[classes]
+
+    scores = np.full(plain.shape, np.nan)
+    for position, j in enumerate(columns):
+        marginal = data.codings[j].marginal
+        assert marginal is not None
+        rows = is_amount[:, position]
+        blend = min(1.0, abs(float(np.mean(_standardised(residuals[rows, position]) ** 3))) / _SKEWED)
+        normal = _normal_scores(values[rows, j], marginal)
+        scores[rows, position] = _standardised(blend * normal + (1 - blend) * plain[rows, position])
     return _imputed(data, scores, classes, inputs, rng) if np.isnan(scores).any() else scores
-
-
-def _clipped(residuals: Array, rows: int) -> Array:
-    """Shortens the unusual residuals of rows within their clusters, because these would leave the clearest traces."""
-    precision = np.linalg.inv(residuals.T @ residuals / len(residuals) + _RIDGE * np.eye(residuals.shape[1]))
-    distances = np.sqrt((residuals @ precision * residuals).sum(axis=1)) + 1e-12
-    return np.asarray(residuals * np.minimum(1.0, np.quantile(distances, _UNCLIPPED) / distances)[:, None])
 
 
 def _class_noise(scores: Array, classes: Codes, weights: Array, rng: np.random.Generator) -> Array:
@@ -140,11 +152,17 @@ def _class_noise(scores: Array, classes: Codes, weights: Array, rng: np.random.G
 
 
 def _pooled_covariance(scatter: Array, freedom: float) -> Array:
-    """Returns the covariance within clusters. With few degrees of freedom per column, it is nearly diagonal."""
+    """Returns the covariance within clusters. With few degrees of freedom per column, it is nearly diagonal.
+
+    A column is shrunk the less the better the others explain it, because chance cannot explain a close relation.
+    """
     identity = np.eye(len(scatter))
     covariance = (scatter + identity / (freedom + 1)) / (freedom + 1)
     shrinkage = len(scatter) / (len(scatter) + 2 * freedom + 1)
-    return np.asarray(covariance * (1 - shrinkage + shrinkage * identity))
+    variances = np.diag(covariance)
+    unexplained = 1 / np.diag(np.linalg.inv(covariance * (1 - shrinkage + shrinkage * identity))) / variances
+    parts = shrinkage * unexplained**2
+    return np.asarray(covariance * np.outer(*[np.sqrt(1 - parts)] * 2) + np.diag(parts * variances))
 
 
 def _flattened(covariance: Array, freedom: float) -> Array:
@@ -158,18 +176,14 @@ def _flattened(covariance: Array, freedom: float) -> Array:
     rows = max(freedom, 1.0)
     spread = np.sqrt(len(values) / rows)
     bulk = (np.median(values) * max(1 - spread, 0.0) ** 2 <= values) & (values <= (1 + spread) ** 2)
-    kept = min(1.0, _KEPT * np.sqrt(rows) / len(values))
+    kept = min(1.0, _KEPT * max(np.sqrt(rows), _SMALL_SITE / rows) / len(values))
     values[bulk] = kept * values[bulk] + (1 - kept) * values[bulk].sum() / max(bulk.sum(), 1)
     return np.asarray((vectors * values) @ vectors.T * scales)
 
 
-def _scores(x: Array, marginal: Marginal) -> Array:
-    """The values themselves keep linear relations, but their normal scores suit a Gaussian if they have a long tail."""
+def _normal_scores(x: Array, marginal: Marginal) -> Array:
     low, high = marginal.ranks(x)
-    normal = _standardised(ndtri(np.clip((low + high) / 2, 0.5 / len(x), 1 - 0.5 / len(x))))
-    plain = _standardised(x)
-    blend = min(1.0, abs(float(np.mean(plain * plain * plain))) / _SKEWED)
-    return _standardised(blend * normal + (1 - blend) * plain)
+    return _standardised(ndtri(np.clip((low + high) / 2, 0.5 / len(x), 1 - 0.5 / len(x))))
 
 
 def _standardised(x: Array) -> Array:

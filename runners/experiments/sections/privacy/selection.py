@@ -93,7 +93,7 @@ def _undeclared(dataset: Dataset, source: Source, spec: DataSpec) -> list[str]:
 def _choose(
     datasets: Sequence[Dataset], names: Sequence[str], spec: DataSpec, weights: Array, strictest: Privacy, share: float
 ) -> Chosen:
-    """Chooses the categories or precisions of the named variables from the rows of all data sets; see `frequent_values`.
+    """Chooses the categories or precisions of the named variables from all data sets; see `frequent_values`.
 
     Raises:
         PrivacyError: the chosen classes leave out too many rows.

@@ -31,8 +31,8 @@ _WIDEST = 20
 _ENOUGH = 4000
 """Beyond this number, the stand-ins do not outnumber the private rows."""
 
-_MOST_OF_CLUSTERS = 2.0
-"""The most stand-ins per person that clusters give. More would show where each small cluster lies."""
+_MOST_OF_CLUSTERS, _MOST_VALUES = 2.0, 10.0
+"""Clusters give at most so many stand-ins, or else so many numbers, for each person. More would locate each cluster."""
 
 _CANDIDATES, _BALANCED_CATEGORIES = 3, 8
 """The rows that are drawn for each stand-in, and the number of a column's categories whose shares are kept."""
@@ -78,8 +78,9 @@ def _counts(sizes: Array, chain: Chain) -> Codes:
         codes = sum(np.count_nonzero(link.tree.table.any(axis=0)) - 1 for link in chain.links)
         ratios = np.full(len(sizes), (sizes.sum() / (_ROWS_PER_COLUMN * max(codes, 1))) ** 2)
     else:
-        ratios = (sizes / min(len(chain.clusters.copula.columns), _WIDEST) ** 2) ** 2
-        highest = min(highest, _MOST_OF_CLUSTERS)
+        numeric = len(chain.clusters.copula.columns)
+        ratios = (sizes / min(numeric, _WIDEST) ** 2) ** 2
+        highest = min(highest, max(_MOST_OF_CLUSTERS, _MOST_VALUES / numeric))
     ratios = ratios.clip(np.minimum(sizes / rows_needed, _LOWEST_RATIO), highest)
     return np.asarray(np.ceil(sizes * ratios), np.int64)
 

@@ -9,6 +9,7 @@ import numpy as np
 
 from .....agents.models.accounting import PrivacyPlan
 from .....games import PlayerSpec, Privacy
+from .....games.data.preprocessing.chosen_formats import is_numeric
 from .....games.data.preprocessing.schemas.schema import Schema
 from .....games.data.sets.registry import DATA_SETS
 from .....games.data.streams import Purpose
@@ -31,7 +32,7 @@ def budgets_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hash
     """
     entries = names_in(experiment, players).by_player(experiment.privacy.players, "privacy.players")
     chosen = experiment.privacy.categories if selects_categories(experiment) else {}
-    has_undeclared_numbers = not all(map(any, chosen.values())) and estimates_scales(experiment)
+    has_undeclared_numbers = any(map(is_numeric, chosen.values())) and estimates_scales(experiment)
     adaptive = experiment.privacy.recipe or has_undeclared_numbers or _declares_unbounded_column(experiment)
     budgets = {}
     for k, player in enumerate(players):

@@ -9,6 +9,7 @@ from sklearn.metrics import roc_auc_score
 
 from nashgossip.agents import Source, TreeModel
 from nashgossip.games import Dataset
+from nashgossip.games.space import with_groups
 
 from ...single_player import message, stand_ins, trained_player
 
@@ -58,7 +59,7 @@ def rare_values(real, generated):
 
 
 @pytest.mark.parametrize("options", [DERIVED, {}], ids=["derived", "plain"])
-def test_rare_values_are_not_generated_but_common_ones_and_all_classes_are(options):
+def test_rare_values_are_not_generated_but_common_ones_are(options):
     real = site(np.random.default_rng(0))
     data = Dataset.of(real, "ill", model_gaps=True, kinds=KINDS)
     rows = outputs(data, fitted(data, **options))
@@ -66,7 +67,7 @@ def test_rare_values_are_not_generated_but_common_ones_and_all_classes_are(optio
     assert set(zip(rows.town, rows.fee.astype(float), strict=True)) == {("Oslo", 10.25), ("Rome", 31.75)}
     assert set(rows.remark) == {"none"}
     assert "<5" not in set(rows.level)
-    assert set(rows.ill) == {"yes", "no", "unsure"}
+    assert set(rows.ill) == {"yes", "no"}
     assert rows.amount.max() < real.amount.max()
     assert (rows.amount == 0).mean() == pytest.approx((real.amount == 0).mean(), abs=3 * np.sqrt(0.25 / ROWS))
 
@@ -144,15 +145,58 @@ def test_an_attack_finds_the_members_only_without_protection(columns, decimals, 
     assert aucs[0] < min(0.7, aucs[1] - 2 * error)
 
 
-def test_a_class_of_one_row_is_generated_without_the_values_of_that_row():
+@pytest.mark.parametrize(("people", "classes"), [(4, {"no"}), (5, {"no", "yes"})])
+def test_a_class_is_sent_with_its_own_values_or_not_at_all(people, classes):
     rng = np.random.default_rng(0)
-    table = pd.DataFrame(rng.normal(size=(400, 8))).add_prefix("lab").assign(y=np.resize(["flu", "cold"], 400))
-    table.loc[:29, "y"] = [f"rare {k:02d}" for k in range(30)]
-    data = Dataset.of(table, label="y", model_gaps=True)
-    model = fitted(data, clusters=True).model
-    means = data.table(model.generate(20_000, rng)).groupby("y", observed=True).mean().loc[table["y"][:30]]
-    correlation = np.corrcoef(means.to_numpy().ravel(), table.iloc[:30, :8].to_numpy().ravel())[0, 1]
-    assert abs(correlation) < 3 / np.sqrt(30 * 8)
+    person = np.repeat(np.arange(100), 3)
+    is_ill = person < people
+    table = {"marker": rng.normal(8.0 * is_ill), "age": rng.normal(50, 10, 300), "ill": np.where(is_ill, "yes", "no")}
+    data = Dataset.of(table, "ill", model_gaps=True)
+    rows = outputs(data, with_people(data, person))
+    assert set(rows.ill) == classes
+    assert ((rows.marker > 4) == (rows.ill == "yes")).mean() > 0.98
+
+
+def with_people(data, person):
+    model = partial(TreeModel, data.batch.space, label=data.label, clusters=True)
+    return trained_player(model, with_groups(data.batch, person + 1), sender="pass-on")
+
+
+def test_many_rows_of_four_people_get_no_stand_ins():
+    data = Dataset.of({"x": np.random.default_rng(0).normal(size=200)}, model_gaps=True)
+    assert not stand_ins(with_people(data, np.arange(200) % 4))
+
+
+@pytest.mark.parametrize("classes", [1, 6])
+def test_the_number_of_one_person_is_not_sent_however_many_rows_have_it(classes):
+    rng = np.random.default_rng(0)
+    person = np.repeat(np.arange(60), 12)
+    income = rng.lognormal(10, 0.3, 60).round()
+    income[0] = 1.5 * income.max()
+    table = {"income": income[person], "x": rng.normal(size=720), "y": [f"class {k % classes}" for k in range(720)]}
+    data = Dataset.of(table, "y", model_gaps=True)
+    rows = outputs(data, with_people(data, person))
+    assert rows.income.isin(income).mean() < 0.02
+    assert rows.income.max() < 0.9 * income[0]
+
+
+def test_ten_rows_of_a_person_reveal_no_more_than_one():
+    rng = np.random.default_rng(0)
+    people = rng.normal(size=(2 * ROWS, 20))
+    person = np.repeat(np.arange(ROWS), 10)
+    rows = people[person] + 0.1 * rng.normal(size=(len(person), 20))
+    data = Dataset.of(pd.DataFrame(rows).add_prefix("x"), model_gaps=True)
+    sent = data.table(message(with_people(data, person), 2000)).to_numpy(float)
+    assert roc_auc_score(np.arange(2 * ROWS) < ROWS, second_moments(people, sent)) < 0.7
+
+
+def test_many_categories_that_are_rare_at_the_site_do_not_identify_its_people():
+    codes = np.random.default_rng(0).integers(150, size=(3000, 6))
+    table = pd.DataFrame(codes).add_prefix("x").map("town {}".format)
+    data = Dataset.of(table, model_gaps=True, kinds=dict.fromkeys(table, "categorical"))
+    sent = data.table(message(fitted(data, slice(ROWS), **DERIVED), 2000))
+    scores = sum(table[name][: 2 * ROWS].isin(sent[name]) for name in table)
+    assert roc_auc_score(np.arange(2 * ROWS) < ROWS, scores) < 0.7
 
 
 def test_a_narrow_table_keeps_its_spread_and_its_share_of_empty_cells():

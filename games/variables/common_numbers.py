@@ -35,6 +35,11 @@ class CommonNumbers:
         for name in ("frequent", "bounds", "grid"):
             object.__setattr__(self, name, tuple(map(float, getattr(self, name))))
 
+    @property
+    def is_list(self) -> bool:
+        """Whether the column takes its values from a fixed list."""
+        return bool(self.grid) and not self.period
+
     def is_on_grid(self, x: _Numbers) -> NDArray[np.bool_]:
         """Returns which values are points of the grid."""
         return np.isin(x % self.period if self.period else x, self.grid)

@@ -6,7 +6,7 @@ from typing import final
 
 import numpy as np
 
-from ....games.data.preprocessing.schemas.rules import Rule
+from ....games.data.preprocessing.schemas.rules import Rule, comparable
 from ....games.metadata.grid import UNKNOWN, Cells, Field
 from ....topology._support.values.mappings import by_key
 from ..protocol import Array, Mask
@@ -95,7 +95,11 @@ def fit_curves(
             used[real:] &= (x[real:] < own[0]) | (x[real:] > own[-1])
         curve = Curve.fit(x[used], y[used], stepped=fields[j].stepped)
         rows = both & curve.covers(x)
-        error = np.abs(y[rows] - curve(x[rows])).mean() / np.ptp(np.quantile(np.unique(y[both]), [0.25, 0.75]))
+        residual = np.abs(y[rows] - curve(x[rows])).mean()
+        differences = y[rows] - x[rows]
+        if comparable(fields[i], fields[j]) and np.abs(differences - np.median(differences)).mean() < 2 * residual:
+            continue  # A curve would only fit the noise of a duration or a change.
+        error = residual / np.ptp(np.quantile(np.unique(y[both]), [0.25, 0.75]))
         without_base = (amounts[:, j] & ~both & (cells.states[:, i] != UNKNOWN)).mean()
         candidates.append((float(error + without_base), i, j, curve))
     curves: dict[int, tuple[int, Curve]] = {}

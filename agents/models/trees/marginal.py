@@ -142,7 +142,7 @@ class Marginal:
         rows = len(x)
         if people is not None:
             counts = count_people(inverse, people)
-            is_listed = common.is_on_grid(values) & (not common.period)
+            is_listed = common.is_on_grid(values) & common.is_list
             atom = exact & ((counts >= FEWEST_ROWS) | is_listed)
             codes = bool(atom.any())
         else:
@@ -154,6 +154,8 @@ class Marginal:
                     codes, rows = False, real
                     atom = (counts >= _ATOM_ROWS) & (mass >= _ATOM_SHARE) & stands_out(values, counts)
             atom |= exact
+            if common.bounds and not common.is_list:  # Many rows repeat their values by chance, except in the tails.
+                codes = False
         atom |= np.isin(values, common.frequent)
 
         sample = Sample(values, mass, counts, stepped, *(common.bounds or inner_range(x, stepped=stepped)))

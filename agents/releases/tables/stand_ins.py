@@ -31,8 +31,8 @@ _WIDEST = 20
 _ENOUGH = 4000
 """Beyond this number, the stand-ins do not outnumber the private rows."""
 
-_MOST_OF_CLUSTERS, _MOST_VALUES = 2.0, 10.0
-"""Clusters give at most so many stand-ins, or else so many numbers, for each person. More would locate each cluster."""
+_MOST_OF_CLUSTERS, _MOST_OF_ONE_COLUMN = 2.0, 20.0
+"""Clusters give at most max(2, 20 / columns²) stand-ins for each person, because more would locate each cluster."""
 
 _CANDIDATES, _BALANCED_CATEGORIES = 3, 8
 """The rows that are drawn for each stand-in, and the number of a column's categories whose shares are kept."""
@@ -80,7 +80,7 @@ def _counts(sizes: Array, chain: Chain) -> Codes:
     else:
         numeric = len(chain.clusters.copula.columns)
         ratios = (sizes / min(numeric, _WIDEST) ** 2) ** 2
-        highest = min(highest, max(_MOST_OF_CLUSTERS, _MOST_VALUES / numeric))
+        highest = min(highest, max(_MOST_OF_CLUSTERS, _MOST_OF_ONE_COLUMN / numeric**2))
     ratios = ratios.clip(np.minimum(sizes / rows_needed, _LOWEST_RATIO), highest)
     return np.asarray(np.ceil(sizes * ratios), np.int64)
 

@@ -20,6 +20,9 @@ from ...models.trees.table import Table
 _FEW_RARE, _RARE_PER_PERSON = 10, 0.05
 """So many categories, or so many for each person, may be rare at a site before they are thinned."""
 
+_MOST_THINNED = 10
+"""A category of so many people at the site is always kept."""
+
 _NEVER = 1e-15
 """The factor on the probability of a code that is generated only if the rest of its row allows no other."""
 
@@ -70,7 +73,7 @@ def thinned(table: Table, chain: Chain, cells: Cells, people: Indices, rng: np.r
             is_present = cells.states[:, j] == PRESENT
             counts[j] = count_people(cells.values[is_present, j], people[is_present], len(chain.codings[j]))
     rare = sum(np.count_nonzero((own > 0) & (own < FEWEST_ROWS)) for own in counts.values())
-    fewest = min(rare / max(_FEW_RARE, _RARE_PER_PERSON * len(np.unique(people))), FEWEST_ROWS)
+    fewest = min(rare / max(_FEW_RARE, _RARE_PER_PERSON * len(np.unique(people))), _MOST_THINNED)
     if fewest <= 1:
         return chain
 

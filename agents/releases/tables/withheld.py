@@ -17,7 +17,7 @@ from ...models.trees import inference
 from ...models.trees.chain import Chain
 from ...models.trees.table import Table
 
-_FEW_RARE, _RARE_PER_PERSON = 10, 0.05
+_FEW_RARE, _RARE_PER_PERSON = 13, 0.04
 """So many categories, or so many for each person, may be rare at a site before they are thinned."""
 
 _MOST_THINNED = 10
@@ -73,7 +73,8 @@ def thinned(table: Table, chain: Chain, cells: Cells, people: Indices, rng: np.r
             is_present = cells.states[:, j] == PRESENT
             counts[j] = count_people(cells.values[is_present, j], people[is_present], len(chain.codings[j]))
     rare = sum(np.count_nonzero((own > 0) & (own < FEWEST_ROWS)) for own in counts.values())
-    fewest = min(rare / max(_FEW_RARE, _RARE_PER_PERSON * len(np.unique(people))), _MOST_THINNED)
+    tolerated = max(_FEW_RARE, _RARE_PER_PERSON * len(np.unique(people)))
+    fewest = min((rare / tolerated) ** 2, _MOST_THINNED)
     if fewest <= 1:
         return chain
 

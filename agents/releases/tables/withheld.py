@@ -129,7 +129,7 @@ def _sampled(chances: Array, rng: np.random.Generator) -> Mask:
     order = rng.permutation(len(chances))
     is_chosen = np.zeros(len(chances), bool)
     is_chosen[order] = np.diff(np.floor(rng.random() + chances[order].cumsum()), prepend=0.0) > 0
-    return is_chosen | (chances == 1)
+    return np.asarray(is_chosen | (chances == 1))
 
 
 def _emptied(table: Table, cells: Cells) -> list[int]:

@@ -110,7 +110,9 @@ def _choose(
     numeric = [name for name in names if name not in categorical]
     if numeric:
         importance |= dict.fromkeys(numeric, _FOR_PRECISIONS * max(sum(importance.values()), 1.0) / len(numeric))
-    factorised = [pd.factorize(np.where(cells[name] == "", None, cells[name]), sort=True) for name in importance]
+    factorised = [
+        pd.factorize(pd.Series(cells[name], dtype=object).mask(cells[name] == ""), sort=True) for name in importance
+    ]
     codes = np.stack([codes for codes, _ in factorised], axis=1)
     part = share * (_FOR_CATEGORIES if features else 1)
     found = frequent_values(codes, np.array(list(importance.values())), weights, strictest, part)

@@ -41,7 +41,7 @@ def category_effects(data: Coded, scores: Array, classes: Codes, inputs: Sequenc
         for j, of_input in zip(inputs, effects, strict=True):
             codes = data.codes[:, j]
             shifts -= of_input.take(codes, 0)
-            of_input[: codes.max() + 1] = _shrunk_means(within_class - shifts, codes, data.weights)
+            of_input[: codes.max() + 1] = _shrunk_means(within_class - shifts, codes, data.weights, data.fewest)
             shifts += of_input.take(codes, 0)
     return Effects(list(inputs), effects, shifts)
 
@@ -52,7 +52,7 @@ def group_means(values: Array, groups: Codes, weights: Array) -> Array:
     return np.asarray(sparse.csc_array((shares, groups, np.arange(len(groups) + 1))) @ values)
 
 
-def _shrunk_means(values: Array, groups: Codes, weights: Array) -> Array:
+def _shrunk_means(values: Array, groups: Codes, weights: Array, fewest: float) -> Array:
     """Returns the empirical Bayes estimates of the groups' deviations from the overall mean, `[groups, d]`.
 
     A one-way analysis of variance estimates the variances within and between the groups. A column in which the groups
@@ -67,4 +67,4 @@ def _shrunk_means(values: Array, groups: Codes, weights: Array) -> Array:
     within = weights @ (values - means.take(groups, 0)) ** 2 / (len(values) - count)
     between = (masses @ means**2 - (count - 1) * within) / (masses.sum() - masses @ masses / masses.sum())
     priors = np.maximum(within / np.maximum(between, 1e-12), _SMALLEST_PRIOR)
-    return np.asarray(means * masses[:, None] / (masses[:, None] + priors))
+    return np.asarray(means * (masses * (masses >= fewest))[:, None] / (masses[:, None] + priors))

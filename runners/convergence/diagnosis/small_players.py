@@ -29,8 +29,9 @@ def require_learner(game: Game | FleetGame, views: Sequence[PlayerView]) -> None
             waiting.append(player)
     if waiting:
         cause = (
-            "no player has enough different rows to train its model, and the default generators need five to hide "
-            f"them; {MORE_ROWS}. If the rows are public, set model.release=public"
+            "no player has enough different rows to train its model, and the default generators need five people of "
+            f"a class to hide them, or ten for texts; {MORE_ROWS}. "
+            "If the rows are public, set model.release=public"
         )
         raise ModelError(str(waiting[0]), 0, cause)
 

@@ -74,7 +74,7 @@ def protected_mixture(
     if ANY_CLASS in classes:
         size = min(size, _UNLABELLED_CLUSTER)
     by_class = [_clusters(z, np.flatnonzero(labels == label), size, rng) for label in classes]
-    form = _Form(codings, z, by_class, repeats, rng)
+    form = _Form(codings, z, by_class, repeats, rng, has_labels=ANY_CLASS not in classes)
 
     components = []
     for label, clusters, means in zip(classes, by_class, form.means, strict=True):
@@ -102,6 +102,8 @@ class _Form:
         by_class: Sequence[Sequence[Indices]],
         repeats: float,
         rng: np.random.Generator,
+        *,
+        has_labels: bool,
     ) -> None:
         self._codings = codings
         clusters = [rows for of_class in by_class for rows in of_class]
@@ -119,7 +121,7 @@ class _Form:
         scalars = np.flatnonzero(np.repeat(sizes == 1, sizes))
         targets = scalars if len(scalars) <= min(_MOST_TARGETS, len(sizes) - 1) else scalars[:0]
         noise = MeanNoise(residuals, np.concatenate(rough), rng)
-        site, self.means = noisy_means(z, by_class, noise, repeats)
+        site, self.means = noisy_means(z, by_class, noise, repeats, has_labels=has_labels)
         self.noisy = NoisyCovariances(residuals, np.concatenate(rough), correlated, targets, repeats, rng)
 
         self._centre = self._possible_mean(site)

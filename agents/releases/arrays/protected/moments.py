@@ -11,12 +11,12 @@ from .means import MeanNoise
 from .noise import noisy_covariance, noisy_mean
 
 _CLASS_MEAN, _CLUSTER_MEAN = 0.33, 0.1
-"""The exposures of means."""
+"""The exposures of means. They are exchanged for rows without a label, whose clusters stand in for the classes."""
 
 _SITE_COVARIANCE, _OWN_COVARIANCE = 0.2, 1.0
 """The exposures of covariances. That of a class or a cluster is larger, because few directions survive its noise."""
 
-_CLASS_NOISE, _CLUSTER_NOISE = 1.5, 0.1
+_CLASS_NOISE, _CLUSTER_NOISE = 1.5, 0.2
 """The largest variance of the noise that a mean keeps, relative to that of the rows. More would give absurd rows."""
 
 _TARGETS = 2.0
@@ -54,19 +54,26 @@ class Means(NamedTuple):
     clusters: list[Array]
 
 
-def noisy_means(z: Array, by_class: Sequence[Sequence[Indices]], noise: MeanNoise, repeats: float) -> Means:
+def noisy_means(
+    z: Array, by_class: Sequence[Sequence[Indices]], noise: MeanNoise, repeats: float, *, has_labels: bool
+) -> Means:
     """Measures the rows z, given the positions of those of each cluster of each class. A person has `repeats` rows.
 
     The mean of the site follows from those of the classes, and the clusters of a class average to its mean.
     """
-    of_classes = [noise.mean(z[np.concatenate(clusters)], _CLASS_MEAN / repeats) for clusters in by_class]
+    of_class = _CLASS_MEAN
+    of_cluster = _CLUSTER_MEAN
+    if not has_labels and len(by_class[0]) > 1:
+        of_class = _CLUSTER_MEAN
+        of_cluster = _CLASS_MEAN
+    of_classes = [noise.mean(z[np.concatenate(clusters)], of_class / repeats) for clusters in by_class]
     site = noise.centre_of(of_classes)
     of_clusters = []
     for clusters, measured in zip(by_class, of_classes, strict=True):
         mean = noise.tamed(measured, site, _CLASS_NOISE)
         means = mean[None]
         if len(clusters) > 1:
-            noisy = [noise.mean(z[rows], _CLUSTER_MEAN / repeats) for rows in clusters]
+            noisy = [noise.mean(z[rows], of_cluster / repeats) for rows in clusters]
             means = np.array([noise.tamed(one, mean, _CLUSTER_NOISE) for one in noisy])
             means += mean - np.average(means, axis=0, weights=[one.rows for one in noisy])
         of_clusters.append(means)

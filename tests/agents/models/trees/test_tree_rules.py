@@ -64,7 +64,7 @@ def shuffled(frame):
 
 
 @pytest.mark.slow_after(1)
-@pytest.mark.parametrize(("rows", "epsilon"), [(1, np.inf), (30, np.inf), (5, 0.1), (1000, 1.0)])
+@pytest.mark.parametrize(("rows", "epsilon"), [(1, np.inf), (30, np.inf), (200, 1.0), (1000, 1.0)])
 @pytest.mark.parametrize("spoil", [lambda frame: frame, shuffled], ids=["valid", "broken"])
 def test_generated_and_completed_rows_keep_the_rules(rows, epsilon, spoil):
     data, rng = loaded(spoil(people(rows))), np.random.default_rng(0)

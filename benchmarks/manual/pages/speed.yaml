@@ -42,11 +42,11 @@ figures:
   theory-honest:
     - 'converged {sum(trials.outcome() == "converged"):.0}, failures {sum(trials.failure_reported()):.0}, disagreements {sum(trials.disagreement_reported()):.0}'
 timings:
-  python -m benchmarks.timing.many_players: 45 2.3 286 5.4 0.2
-  python -m benchmarks.timing.peers --players 1000 --rounds 100: 0.46 0.77 0.76
+  python -m benchmarks.timing.many_players: 45 2.3 221 5.0 0.2
+  python -m benchmarks.timing.peers --players 1000 --rounds 100: 0.47 0.64 0.79 40
   python -m benchmarks.timing.modules one-core: 1.04
   python -m benchmarks.timing.peers --flower flower/bin/python: 4 0.6 13 1.8 49 2.2
-  python benchmarks/timing/foundation.py: 0.24 0.20
+  python benchmarks/timing/foundation.py: 0.23 0.23
   python benchmarks/timing/fleet.py: 310
   python benchmarks/timing/cluster.py costs: 73 22
   python benchmarks/timing/features.py --scales 10: 9.5 16.1 33.7 2.9 1.1 14.1 1.7 19.4 30.1 55.9 6.6 4.0 25.7 4.1 20.7 94.7 210.6 18.4 5.3 65.4 3.5 60

@@ -36,6 +36,9 @@ _USEFUL, _DISTINCT = 0.92, 0.5
 _MOST_TARGETS = 16
 """Up to this many scalar variables beside arrays are taken for targets, whose relation to the arrays matters most."""
 
+_COVARIANCE, _IMAGE_COVARIANCE = 0.2, 0.7
+"""The exposure of a site's covariance. Attacks gain less from that of cosines, which its prior mostly explains."""
+
 _GRAIN = 0.15
 """The part of the variance of an image's high frequencies that is generated, as independent noise in each pixel."""
 
@@ -120,9 +123,10 @@ class _Form:
         correlated = np.flatnonzero(np.concatenate(is_correlated))
         scalars = np.flatnonzero(np.repeat(sizes == 1, sizes))
         targets = scalars if len(scalars) <= min(_MOST_TARGETS, len(sizes) - 1) else scalars[:0]
-        noise = MeanNoise(residuals, np.concatenate(rough), rng)
+        noise = MeanNoise(residuals, np.concatenate(rough), self._is_pixel, rng)
         site, self.means = noisy_means(z, by_class, noise, repeats, has_labels=has_labels)
-        self.noisy = NoisyCovariances(residuals, np.concatenate(rough), correlated, targets, repeats, rng)
+        exposure = _IMAGE_COVARIANCE if self._is_pixel.all() else _COVARIANCE
+        self.noisy = NoisyCovariances(residuals, np.concatenate(rough), correlated, targets, exposure, repeats, rng)
 
         self._centre = self._possible_mean(site)
         self._bounds = np.hstack([coding.bounds for coding in codings]) - self._centre

@@ -12,7 +12,7 @@ import numpy as np
 
 from .....topology._support.values.blocks import blocks_of
 from ....models.mixture.clustering import principal_factors
-from ....models.protocol import Array
+from ....models.protocol import Array, Mask
 from .noise import band_averages, exposure_of, least_level
 
 _ROWS_PER_AXIS, _MOST_AXES = 5, 96
@@ -23,6 +23,9 @@ _LEAST_LENGTH = 0.01
 
 _PRIOR_ROWS = 4
 """The weight, in rows, of the pooled variances in those that calibrate the noise of a mean."""
+
+_COARSE = 96
+"""The number of frequencies whose noise is left for the receivers to average."""
 
 _BLOCK = 256
 """The number of rows that are projected at once, which bounds the size of temporary arrays."""
@@ -45,10 +48,14 @@ class MeanNoise:
     Arguments:
         residuals: the differences of the rows from the means of their clusters, `[n, d]`.
         rough: their rough variances, `[d]`. A coordinate with the variance 0 gets no noise.
+        is_frequency: which coordinates are cosine coefficients, `[d]`.
     """
 
-    def __init__(self, residuals: Array, rough: Array, rng: np.random.Generator) -> None:
+    def __init__(self, residuals: Array, rough: Array, is_frequency: Mask, rng: np.random.Generator) -> None:
         self._rng = rng
+        self._order = np.argsort(-rough, kind="stable")
+        self._is_fine = is_frequency.copy()
+        self._is_fine[self._order[:_COARSE]] = False
         self._varies = rough > 0
         self._unit = np.sqrt(rough.clip(min=_TINY))
         count = min(len(residuals) // _ROWS_PER_AXIS, _MOST_AXES, len(rough) - 1)
@@ -74,17 +81,26 @@ class MeanNoise:
         """Returns the mean of the rows of all these means, shrunk towards 0 by a Wiener filter."""
         shares = np.array([mean.rows for mean in means]) / sum(mean.rows for mean in means)
         values = shares @ np.array([mean.values for mean in means])
-        of_axes, of_rest = np.split(shares**2 @ [mean.level for mean in means] * self._shape, [len(self._axes)])
-        noise = self._varies * self._unit**2 * (of_axes @ self._axes**2 + of_rest)
-        order = np.argsort(-self._unit, kind="stable")
-        energies = np.empty(len(values))
-        energies[order] = band_averages(values[order] ** 2)
-        return np.asarray(values * (1 - noise / energies.clip(min=_TINY)).clip(min=0))
+        return self._filtered(values, shares**2 @ [mean.level for mean in means])
 
     def tamed(self, mean: NoisyMean, centre: Array, most: float) -> Array:
-        """Pulls a mean towards a centre in the directions where its noise exceeds `most` times the rows' variance."""
+        """Pulls a mean towards a centre in the directions where its noise exceeds `most` times the rows' variance.
+
+        The high frequencies of images are filtered, because their noise would show as speckles.
+        """
+        difference = mean.values - centre
         kept = np.sqrt(most * self._pooled / (mean.level * self._shape)).clip(max=1)
-        return centre + self._joined(kept * self._split((mean.values - centre)[None])[0])
+        bounded = self._joined(kept * self._split(difference[None])[0])
+        return centre + np.where(self._is_fine, self._filtered(difference, mean.level), bounded)
+
+    def _filtered(self, values: Array, level: float) -> Array:
+        """Applies a Wiener filter for noise of a level. Coordinates of similar variance have similar signals."""
+        of_axes, of_rest = np.split(level * self._shape, [len(self._axes)])
+        noise = self._varies * self._unit**2 * (of_axes @ self._axes**2 + of_rest)
+        energies = np.empty(len(values))
+        energies[self._order] = band_averages(values[self._order] ** 2)
+        energies = np.maximum(energies, values**2 / 3)  # Straight edges give single large coefficients.
+        return np.asarray(values * (1 - noise / energies.clip(min=_TINY)).clip(min=0))
 
     def _variances(self, rows: Array, mean: Array | float = 0.0) -> Array:
         squares = sum((self._split(block - mean) ** 2).sum(axis=0) for block in blocks_of(rows, _BLOCK))

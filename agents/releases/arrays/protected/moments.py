@@ -13,8 +13,8 @@ from .noise import noisy_covariance, noisy_mean
 _CLASS_MEAN, _CLUSTER_MEAN = 0.33, 0.1
 """The exposures of means. They are exchanged for rows without a label, whose clusters stand in for the classes."""
 
-_SITE_COVARIANCE, _OWN_COVARIANCE = 0.2, 1.0
-"""The exposures of covariances. That of a class or a cluster is larger, because few directions survive its noise."""
+_OWN_COVARIANCE = 1.0
+"""The exposure of the covariance of a class or a cluster. It is large, because few directions survive its noise."""
 
 _CLASS_NOISE, _CLUSTER_NOISE = 1.5, 0.2
 """The largest variance of the noise that a mean keeps, relative to that of the rows. More would give absurd rows."""
@@ -90,6 +90,7 @@ class NoisyCovariances:
         rough: their rough variances, `[d]`.
         correlated: the coordinates whose covariance is measured. The others are taken for independent.
         targets: those of them whose covariances with all others matter most, and get an exposure of their own.
+        exposure: that of the covariance of all rows.
         repeats: the number of rows of a typical person, whose exposures add up.
     """
 
@@ -99,6 +100,7 @@ class NoisyCovariances:
         rough: Array,
         correlated: Indices,
         targets: Indices,
+        exposure: float,
         repeats: float,
         rng: np.random.Generator,
     ) -> None:
@@ -112,10 +114,10 @@ class NoisyCovariances:
         for target in np.flatnonzero(np.isin(self._correlated, targets)):
             others = np.arange(len(prior)) != target
             products = leading[:, others] * leading[:, [target]]
-            exposure = min(_CLASS_MEAN, _TARGETS / len(targets)) / repeats
-            noisy = noisy_mean(products.mean(axis=0), products.var(axis=0), len(leading), exposure, rng)
+            of_target = min(_CLASS_MEAN, _TARGETS / len(targets)) / repeats
+            noisy = noisy_mean(products.mean(axis=0), products.var(axis=0), len(leading), of_target, rng)
             prior[target, others] = prior[others, target] = noisy
-        covariance = noisy_covariance(leading, prior, _SITE_COVARIANCE / repeats, rng)
+        covariance = noisy_covariance(leading, prior, exposure / repeats, rng)
         variances, axes = np.linalg.eigh(covariance)
         self._variances, self._axes = variances[::-1].clip(min=0), axes[:, ::-1]
         self._residuals = self._rotated(residuals)

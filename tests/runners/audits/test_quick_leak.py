@@ -139,9 +139,9 @@ def test_run_says_why_nothing_was_measured(setting, reason):
 @pytest.mark.parametrize(
     "command",
     [
-        f"{TABLE} --set privacy.epsilon=1 --set privacy.secret=false",
-        f"{TABLE} --epsilon 1 --set privacy.secret=false",
-        f"{ARRAYS} --epsilon 1 --set privacy.secret=false --set model.options.bounds.x=[-4,5]",
+        f"{TABLE} --set privacy.epsilon=8 --set privacy.secret=false",
+        f"{TABLE} --epsilon 8 --set privacy.secret=false",
+        f"{ARRAYS} --epsilon 8 --set privacy.secret=false --set model.options.bounds.x=[-4,5]",
     ],
     ids=["seeded table", "secret table", "secret arrays"],
 )
@@ -150,9 +150,9 @@ def test_private_run_is_audited_with_a_bound(command):
     assert "leak" not in read_run("run").summary
     audited = call("audit run --json")
     found = json.loads(audited.stdout)
-    assert found["budgets"][0]["auc_bound"] == pytest.approx(norm.cdf(1 / noise_multiplier(1.0, 1e-5)))
+    assert found["budgets"][0]["auc_bound"] == pytest.approx(norm.cdf(1 / noise_multiplier(8.0, 1e-5)))
     assert found["distances"][0]["attacks"]["projected-least-squares"] is not None
-    assert "ε = 1" in audited.stderr.splitlines()[1]  # With or without a leak, the advice names the budget.
+    assert "ε = 8" in audited.stderr.splitlines()[1]  # With or without a leak, the advice names the budget.
 
 
 @pytest.mark.parametrize("sites", [2, 3])

@@ -48,6 +48,7 @@ def test_a_run_counts_its_test_patients(tmp_path, files):
             "holdout": "test",
             "players": entries,
         },
+        "model": {"release": "public"},  # A site has too few patients to hide them.
         "play": {"runner": "rounds", "moves": 1, "samples": 50, "measure": 0},
     }
     gains = run_experiment(content, out=tmp_path / "run", progress=False).players[0]["gains"]

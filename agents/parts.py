@@ -237,6 +237,14 @@ def rows_needed_by_releases(game: Game) -> dict[Hashable, int]:
     return {player: mechanism_of(spec).rows_needed for player, spec in measured.items()}
 
 
+def require_releases(game: Game) -> None:
+    """Builds the mechanisms of all budgets, which raise `PrivacyError` or report the settings that they ignore."""
+    if any(spec.is_measured for spec in game.specs.values()):
+        from .releases.choice import require_mechanisms
+
+        require_mechanisms(game.specs)
+
+
 def require_parts(game: Game) -> None:
     """Checks before play that the messages, the personal models and the exchange of a game can work.
 
@@ -251,10 +259,7 @@ def require_parts(game: Game) -> None:
                 f"the messages of player {player} have {rows:,} rows, expected at most {MAX_ROWS:,}; lower its "
                 "`samples`, or the `rows` of its attack"
             )
-    if any(spec.is_measured for spec in game.specs.values()):
-        from .releases.choice import require_mechanisms
-
-        require_mechanisms(game.specs)
+    require_releases(game)
     if has_personal(game):
         from .personal.building import require_personal
 

@@ -5,6 +5,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from ...agents.parts import require_releases
 from ...games import FleetGame, Game, PlayerSpec
 from ...games.data.pipeline import PreparedData
 from ...games.data.preprocessing.preprocessor import Preprocessor
@@ -160,6 +161,8 @@ def _prepare(
             else:
                 game = with_exchange(supplied, experiment.play.exchange) if isinstance(supplied, Game) else supplied
                 data, derived = None, DerivedSettings()
+            if isinstance(game, Game):
+                require_releases(game)
         metric_names(game)
         ready = _with_engine(experiment, game, derived)
         length_notes = []

@@ -178,9 +178,9 @@ def _classes(x: Array, rows: Rows) -> _Classes:
     return _Classes(labels.astype(np.int64), means, residuals, members, shares)
 
 
-def _sent_frequencies(residuals: Array, own: Array, shape: tuple[int, ...], most: int) -> Cosines:
+def _sent_frequencies(residuals: Array, own: Array, shape: tuple[int, ...], limit: int) -> Cosines:
     """Returns the basis of the frequencies that the senders have released. They generate almost none above these."""
-    whole = Cosines(shape, min(most, own.shape[1]))
+    whole = Cosines(shape, min(limit, own.shape[1]))
     step = max(len(residuals) // 1000, 1)
     sent = step * (whole.transform(residuals[::step]) ** 2).sum(axis=0)
     real = whole.transform(own[:1000]).var(axis=0)

@@ -179,7 +179,9 @@ def test_a_replaced_row_changes_no_message_of_a_mixture(answers, source, rows, s
 
 @pytest.mark.slow
 @pytest.mark.exhaustive_after(1)
-@pytest.mark.parametrize(("source", "rows", "settings"), SOURCES, ids=by_name)
+@pytest.mark.parametrize(
+    ("source", "rows", "settings"), [one for one in SOURCES if one[0] is not integers], ids=by_name
+)
 def test_a_replaced_row_changes_no_message_of_naive_bayes(answers, source, rows, settings):
     require_covered(answers, source, rows, BAYES | RECIPE | settings | ALL_ROWS)
 

@@ -29,7 +29,7 @@ RUN = (
     "--label ill --player site --group patient --out run --runner rounds --moves 1 --set play.baseline=false "
     "--set model.personal.kind=null --set play.samples=400 --set play.measure=0"
 )
-PLAIN_BUDGET = ("data.group=null", "data.plain_split=true", "privacy={epsilon: 1, secret: false, recipe: true}")
+PLAIN_BUDGET = ("data.group=null", "data.plain_split=true", "privacy={epsilon: 4, secret: false, recipe: true}")
 
 
 @pytest.fixture(autouse=True)

@@ -24,6 +24,7 @@ from .hugging_face import class_names, is_hugging_face
 from .preprocessing.columns.columns import Table, key_of
 from .preprocessing.encoders.encoder import Encoder
 from .preprocessing.preprocessor import Preprocessor
+from .preprocessing.unmeasured import vector_names
 from .python_data import arrays_of_parts, frames_in, has_rows, is_table, named_parts, split_arrays, table_of_parts
 from .readers.arrays.conversion import dataset_of_arrays
 from .readers.arrays.npz import read_archive
@@ -76,6 +77,10 @@ class NewRows:
     def options(self) -> Mapping[str, Any]:
         """The options of the player's source, such as `size` and `decimal`."""
         return self.preprocessor.source.options
+
+    @property
+    def _array_names(self) -> list[str]:
+        return [*self.space.names, *sorted(vector_names(self.space.names))]
 
     @property
     def _takes_texts(self) -> bool:
@@ -166,7 +171,7 @@ class NewRows:
         to_table = partial(as_table, name="the frame", detailed_kinds=own.spec.preprocessing.detailed_kinds)
         are_columns = isinstance(item, Mapping) and any(self._is_column(part) for part in item.values())
         if isinstance(item, Mapping) and not (is_tabular or are_columns):
-            return self._arrays(named_parts(only(item, self.space.names), own.spec.label), place)
+            return self._arrays(named_parts(only(item, self._array_names), own.spec.label), place)
         if is_hugging_face(item) and self._knows_class_numbers(item):
             item = to_table(item).frame
         parts = named_parts(item, own.spec.label, name=name, tabular=is_tabular or is_table(item))
@@ -186,7 +191,7 @@ class NewRows:
 
     def _default_name(self, item: Any) -> str:
         """Returns the variable that an array without a name stands for."""
-        arrays = [v.name for v in self.space if v.shape]
+        arrays = [v.name for v in self.space if v.shape] or sorted(vector_names(self.space.names))
         return arrays[0] if len(arrays) == 1 and hasattr(item, "ndim") and not is_table(item) else "x"
 
     def _knows_class_numbers(self, dataset: Any) -> bool:
@@ -201,7 +206,7 @@ class NewRows:
         return fits and not self._names_a_variable(frame.columns)
 
     def _arrays(self, given: Mapping[str, Any], place: Path) -> Dataset:
-        arrays = arrays_of_parts(only(given, self.space.names), self.preprocessor.template.coding.orders)
+        arrays = arrays_of_parts(only(given, self._array_names), self.preprocessor.template.coding.orders)
         if not arrays:
             raise DatasetCorrupt(
                 f"{place} has none of {abridged(self.space.names, 12)}; give its columns or arrays these names"

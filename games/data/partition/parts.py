@@ -20,7 +20,7 @@ from ...variables.variable import Variable
 from ..dataset import Dataset, keys_of_rows, values_by_name, with_values
 from ..errors import DataSpecError, abridged
 from ..preprocessing.classes import row_classes
-from ..preprocessing.imputation import imputation_notes, with_medians
+from ..preprocessing.imputation import imputation_notes, require_medians, with_medians
 from ..preprocessing.preprocessor import Preprocessor
 from ..sources.options import naming_options
 from ..spec import OWN_FILES, DataSpec, PlayerData, Source
@@ -91,6 +91,8 @@ class Part:
         if self.preprocessor.spec.classes and self.source.kind != "table":  # A table also infers spellings and gaps.
             columns = (replace(c, public=c.public or c.variable == self.dataset.label) for c in shard.columns)
             shard = replace(shard, columns=tuple(columns))
+        if self.preprocessor.spec.preprocessing.imputation == "median":
+            require_medians(self.dataset, self.training_rows, f"player {self.player.name}")
         train = self._finished(shard.train, self.training_rows)
         return replace(shard, train=train, holdout=self._finished(shard.holdout, self.held_out_rows))
 

@@ -27,6 +27,7 @@ from .columns.number_cells import number_in
 from .equal_rows import features_of, with_digests
 from .imputation import with_row_means
 from .targets import target_numbers
+from .unmeasured import with_measured_columns
 
 
 def are_joined(sources: Sequence[Source], spec: DataSpec) -> bool:
@@ -42,6 +43,8 @@ def converted_together(raw: Sequence[RawData], spec: DataSpec) -> list[Dataset]:
         if spec.preprocessing.separate and spec.preprocessing.compares_sources:
             numbers = {v.name for one in datasets for v in features_of(one) if v.kind == "real"}
             datasets = [_with_numbers(one, dataset, numbers, spec) for one, dataset in zip(raw, datasets, strict=True)]
+        if spec.preprocessing.compares_sources:
+            datasets = with_measured_columns(datasets)
     else:
         tables = [one.content for one in raw if isinstance(one.content, Table)]
         with naming_options("data.players"):

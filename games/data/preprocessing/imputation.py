@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from ....topology._support.notes import Note
 from ..dataset import Dataset, values_by_name, with_values, with_variable
+from ..errors import DataSpecError
 from ..values import Values
 from .columns.columns import missing_count, real_values
 
@@ -48,6 +49,19 @@ def with_medians(rows: Dataset, known: Dataset, holder: str) -> Dataset:
             logging.getLogger(__name__).warning("%s has no value in %d of its columns, and uses 0 there", holder, empty)
         parts[name] = parts[name]._replace(values=np.where(mask, np.nan_to_num(medians), parts[name].values))
     return replace(rows, batch=with_values(rows, parts.values()).batch)
+
+
+def require_medians(dataset: Dataset, rows: NDArray[np.int64], holder: str) -> None:
+    """Raises `DataSpecError` if the rows of a holder have no value in a column of an array, whereas other rows have."""
+    parts = values_by_name(dataset)
+    for name, mask in _cells_to_impute(dataset).items():
+        has_array = ~parts[name].missing
+        own = rows[has_array[rows]]
+        if len(own) and (empty := np.sum(mask[own].all(axis=0) & ~mask[has_array].all(axis=0))):
+            raise DataSpecError(
+                f"{holder} has no value in {empty} of the columns of {name}, which it would have to invent; name the "
+                "sites with data.player, pass the columns as a table, or use fewer players"
+            )
 
 
 def imputation_notes(dataset: Dataset, method: str) -> list[str]:

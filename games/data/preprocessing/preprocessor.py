@@ -35,6 +35,7 @@ from .inferences import inferences_of
 from .matching import in_agreement, with_words
 from .pixel_scales import require_scale, with_scales
 from .repairs import repaired
+from .unmeasured import divided_like
 
 
 def fit_transform(raw: Sequence[RawData], spec: DataSpec) -> tuple[list[Preprocessor], list[Dataset]]:
@@ -193,6 +194,7 @@ class Preprocessor:
         if isinstance(raw.content, Dataset):  # Pixels cannot be rescaled after their encoder.
             raw = RawData(raw.source, self._scaled(raw.content))
         rows = converted(raw, self.spec, [name for name in template.row_keys if name not in template.batch.space])
+        rows = divided_like(rows, template.batch.space.names)
         if rows.predicted and template.predicted:
             rows = renamed(rows, rows.predicted, template.predicted)
         if rows.label and template.label:

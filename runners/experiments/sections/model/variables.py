@@ -168,7 +168,7 @@ def _empty_variables(part: Part) -> set[str]:
         return set()
     variables = part.dataset.batch.space.variables
     empty = [variables[j] for j in np.flatnonzero(gaps.all(axis=0))]
-    return {v.name for v in empty if v.shape or v.name == part.dataset.predicted}
+    return {v.name for v in empty if v.shape or v.name == part.dataset.predicted or part.source.kind == "npz"}
 
 
 def _averages_generators(experiment: Experiment) -> bool:

@@ -5,6 +5,7 @@ import tracemalloc
 import numpy as np
 import pytest
 
+from nashgossip import predict
 from nashgossip.games.data import load_npz
 from nashgossip.runners import ExperimentError, classify, generate, load_experiment, run_experiment
 from nashgossip.runners.experiments.prepare import prepare
@@ -90,6 +91,47 @@ def test_rows_lack_an_array_only_without_any_cell():
     x[10:30, 0] = np.nan
     specs = prepared(x, {"data.holdout": 0}).game.specs.values()
     assert sum(len(part) for spec in specs for part in spec.parts if "x" not in part.space) == 10
+
+
+def unmeasured(shape=(4,), measured=0):
+    """The first of three sites has the third value in only `measured` rows, and single other cells are empty."""
+    rng = np.random.default_rng(0)
+    site = np.arange(600) % 3
+    x = rng.normal([70, 120, 37, 5], 1, (600, 4))
+    x[np.flatnonzero(site == 0)[measured:], 2] = np.nan
+    x[:6, 0] = np.nan
+    np.savez("rows.npz", x=x.reshape(600, *shape), y=(x[:, 3] > 5).astype(int), site=site)
+    return EXPERIMENT | {"topology": {"generator": "complete", "arguments": {"n": 3}}}
+
+
+@pytest.mark.parametrize("measured", [0, 2])
+def test_a_site_sends_nothing_of_a_column_that_it_has_not_measured(measured):
+    specs = prepare(load_experiment(unmeasured(measured=measured), {"data.player": "site"})).game.specs
+    first, second, _ = specs.values()
+    assert set(first.variables.names) == {"x 0", "x 1", "x 3", "y"}
+    assert "x 2" in second.variables
+    assert [part["x 0"].min() > 65 for part in first.parts] == [True]
+
+
+@pytest.mark.slow
+def test_other_sites_keep_an_unmeasured_column_and_new_rows_keep_their_form():
+    run = run_experiment(unmeasured(), {"data.player": "site"}, out="run", progress=False)
+    assert generate(run, "1", rows=500).table()["x 2"].between(32, 42).all()
+    new = np.array([[70, 120, np.nan, 3], [70, 120, 37, 7]])
+    for player in "01":
+        for rows in (new, {"x": new}):
+            assert predict(run, rows, player=player).to_numpy().argmax(axis=1).tolist() == [0, 1]
+
+
+def test_an_unmeasured_position_of_a_matrix_is_refused():
+    with pytest.raises(ValueError, match="1 of the 4 positions of x"):
+        prepare(load_experiment(unmeasured((2, 2)), {"data.player": "site"}))
+
+
+def test_a_column_that_a_split_takes_from_a_site_is_refused():
+    x = np.c_[NUMBERS, np.where(LABELS, np.nan, 1.0)]
+    with pytest.raises(ValueError, match="no value in 1 of the columns of x"):
+        prepared(x, {"data.split": {"kind": "label", "options": {"classes_per_player": 1}}})
 
 
 def test_an_empty_column_is_reported(caplog):

@@ -159,13 +159,12 @@ class ClassStack:
 
     @staticmethod
     def with_own_covariance(
-        committee: Expert, stand_ins: Rows, own: Rows, shape: tuple[int, ...], rng: np.random.Generator
+        committee: Expert, prior: Array, stand_ins: Rows, own: Rows, shape: tuple[int, ...], rng: np.random.Generator
     ) -> ClassStack:
         """Joins a committee of protected stand-ins with the discriminant of their means and the private covariance.
 
         The committee has seen no private row, so these can choose the weights, and the form of the discriminant.
         """
-        prior = committee.prior
         classes = len(prior)
         is_known = (prior > 0).astype(np.float64)
         stack = ClassStack(committee, None, None, _BESIDE_COMMITTEE, prior, is_known, is_known)
@@ -187,6 +186,10 @@ class ClassStack:
         best = int((answers == tested.y[:, None]).sum(axis=0).argmax())
         stack = replace(stack, discriminant=forms[best].discriminant(own, classes))
         evidence = np.stack([committee.log_ratios(tested.x), np.zeros((len(tested.y), classes)), by_form[:, best]], 1)
+        if len(np.unique(tested.y)) == 1:  # The best mixture would mainly be the one that favours this class most.
+            alone = np.eye(3)[[2, 0]]
+            hits = [np.sum(stack.pooled(evidence, weights).argmax(axis=1) == tested.y) for weights in alone]
+            return replace(stack, weights=alone[np.argmax(hits)])
         weights = stack._validated(evidence, tested, is_representative=False, first=_RECEIVED_WEIGHTS)
         return replace(stack, weights=weights) if weights.any() else stack
 

@@ -142,12 +142,13 @@ class Ensemble:
     ) -> None:
         """Adds a discriminant to a classifier that has learned from these protected stand-ins alone."""
         assert isinstance(self._model, Expert)
-        assert self._factors is not None
         if labelled := self.inputs.labelled(private):
             most = max(_DISCRIMINANT_VALUES // math.prod(self.inputs.shape), _DISCRIMINANT_ROWS)
             rows, _ = self._rows(_thinned(self.inputs.labelled(stand_ins), most))
             own, _ = self._rows(_thinned(labelled, most))
-            prior = normalised(self._model.prior * self._factors)
+            prior = self._model.prior
+            if self._factors is not None:
+                prior = normalised(prior * self._factors)
             self._factors = None
             self._model = ClassStack.with_own_covariance(
                 self._model, prior, _bounded(rows), _bounded(own), self.inputs.shape, rng

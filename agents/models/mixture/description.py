@@ -36,7 +36,8 @@ def _recommend(game: GameSummary) -> Recommendation:
         return replace(_with_shared_covariance(game, options), passes_on=True)
     # The few factors of the clusters alone would lose most of the correlations of a numeric target.
     if game.has_budget or not (_have_one_array(game) or any(game.targets)):
-        return Recommendation()
+        is_protected = all(spec.release_kind == "protected" for spec in game.players)
+        return Recommendation(wants_predictor=is_protected)
     if _shares_covariance(game):
         if all(spec.release_kind in ("real", "public") for spec in game.players):
             return _with_shared_covariance(game, _capacity(game))

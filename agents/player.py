@@ -125,6 +125,10 @@ class Player:
         self.mailbox: Mailbox = parts.mailbox_of(self, plan)
         self.labelling = parts.labelling_of(spec)
         self.release = parts.release_of(spec, self.key)
+        if not self.release.replaces_rows:  # Each move reads the private rows.
+            for rows in spec.parts:
+                if rows._pixels:
+                    rows._scale_pixels()
         self.passing_on = parts.passing_on_of(self)
         self.withholding = parts.withholding_of(self)
         self.exchanger: Exchanger = parts.exchanger_of(self, plan)

@@ -27,6 +27,11 @@ CODEBOOK: ContextVar[Any] = ContextVar("codebook", default=None)
 
 _PACKAGE = __name__.partition(".")[0] + "."
 
+_MOST_SCALED = 2**23
+"""The number of pixels up to which a batch keeps their intensities, which take eight times the memory of bytes."""
+
+_HASHED_ROWS = 1024
+
 
 @dataclass(frozen=True)
 class Space:
@@ -172,8 +177,11 @@ class Batch:
     @property
     def arrays(self) -> Mapping[str, NDArray[Any]]:
         """The values by variable, `[n, *shape]` each."""
-        if self._pixels:
-            self._scale_pixels()
+        if not self._pixels:
+            return self._stored
+        if self._keeps_bytes:
+            return {name: self._values(name) for name in self._stored}
+        self._scale_pixels()
         return self._stored
 
     @property
@@ -190,7 +198,21 @@ class Batch:
         assert self._arrays is not None  # A promise either fills them or raises an error.
         return self._arrays
 
+    @property
+    def _keeps_bytes(self) -> bool:
+        return any(self._stored[name].size > _MOST_SCALED for name in self._pixels)
+
+    def _values(self, name: str) -> NDArray[Any]:
+        if name in self._pixels and not self._keeps_bytes:
+            self._scale_pixels()
+        values = self.compact[name] if name in self._pixels else self._stored[name]
+        if isinstance(values, Pixels):
+            values = values[...]
+            values.flags.writeable = False
+        return values
+
     def _scale_pixels(self) -> None:
+        """Replaces bytes by their intensities for good, so that further accesses cost nothing."""
         names = self._pixels
         arrays = dict(self._stored)
         for name in names:
@@ -208,13 +230,12 @@ class Batch:
         return self
 
     def __getitem__(self, name: str) -> NDArray[Any]:
-        if name in self._pixels:
-            self._scale_pixels()
+        values = self._values(name) if self._pixels else self._stored[name]
         codebook = CODEBOOK.get()
         # Models compare codes with numbers on purpose, also when a user's function calls them.
         if codebook is None or sys._getframe(1).f_globals.get("__name__", "").startswith(_PACKAGE):
-            return self._stored[name]
-        return cast("NDArray[Any]", codebook.guarded(self.space[name], self._stored[name]))
+            return values
+        return cast("NDArray[Any]", codebook.guarded(self.space[name], values))
 
     def __len__(self) -> int:
         return self._rows
@@ -223,7 +244,7 @@ class Batch:
         return (
             isinstance(other, Batch)
             and self.space == other.space
-            and all(np.array_equal(self[n], other[n]) for n in self.arrays)
+            and all(np.array_equal(self[n], other[n]) for n in self.space.names)
         )
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -276,10 +297,10 @@ class Batch:
     def digest(self) -> bytes:
         """Returns a 32-byte hash of the names, dtypes, shapes and values of the arrays."""
         checksum = blake2b(digest_size=32)
-        for name in sorted(self.arrays):
-            values = np.ascontiguousarray(self.arrays[name])
-            checksum.update(repr((name, values.dtype.str, values.shape)).encode())
-            checksum.update(values.reshape(-1).data)
+        for name, values in sorted(self.compact.items()):
+            checksum.update(repr((name, values[:0].dtype.str, values.shape)).encode())
+            for start in range(0, len(self), _HASHED_ROWS):
+                checksum.update(np.ascontiguousarray(values[start : start + _HASHED_ROWS]).reshape(-1).data)
         return checksum.digest()
 
     def select(self, rows: NDArray[Any] | Sequence[int] | int | slice) -> Batch:
@@ -466,6 +487,7 @@ def batch_with_pixels(space: Space, arrays: Mapping[str, Any], pixels: Collectio
 
     They are scaled to [0, 1] on first access, and `select`, `restrict` and `compact` do not access them. A data set
     that is only divided among players, or passed to an encoder, therefore takes one byte per pixel instead of eight.
+    Many pixels are scaled anew at each access, unless a player trains on them in each move.
 
     Arguments:
         pixels: further real variables that are given as plain bytes from 0 to 255.

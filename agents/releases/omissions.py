@@ -78,7 +78,8 @@ def _known_cells(batch: Batch) -> dict[str, Mask]:
         if variable.gap_of is None:
             cells[variable.name] = _are_numbers(batch, variable)
             if variable.name in indicators:
-                cells[variable.name] &= (batch[indicators[variable.name]] == PRESENT).reshape(len(batch), -1)
+                is_present = batch[indicators[variable.name]] == PRESENT
+                cells[variable.name] = cells[variable.name] & is_present.reshape(len(batch), -1)
     return cells
 
 
@@ -86,4 +87,4 @@ def _are_numbers(batch: Batch, variable: Variable) -> Mask:
     values = batch.compact[variable.name]  # Images that are stored as bytes are not converted.
     if isinstance(values, np.ndarray) and variable.kind == "real":
         return ~np.isnan(values).reshape(len(batch), variable.size)
-    return np.ones((len(batch), variable.size), bool)
+    return np.broadcast_to(True, (len(batch), variable.size))

@@ -14,6 +14,9 @@ from ..task import Task
 _FEWEST, _ENOUGH = 2000, 10_000
 """The limits of the number of stand-ins, unless a message has more rows."""
 
+_ENOUGH_VALUES = 6_000_000
+"""The values of all stand-ins beyond which further private rows do not add more."""
+
 _FEWEST_OF_CLASS = 50
 
 
@@ -30,7 +33,7 @@ def sources_of(task: Task, mixture: Mixture, rows: int, rng: np.random.Generator
     """
     classes, of_component = np.unique(mixture.labels, return_inverse=True)
     shares = np.bincount(of_component, mixture.shares)
-    total = max(min(max(rows, _FEWEST), _ENOUGH), task.samples)
+    total = max(min(rows, _ENOUGH, _ENOUGH_VALUES // mixture.columns.size), _FEWEST, task.samples)
     count = max(math.ceil(total / len(classes)), _FEWEST_OF_CLASS)
     one_hot = one_hot_of(task)
     sources = []

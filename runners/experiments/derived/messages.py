@@ -13,6 +13,7 @@ from ....games.checks.balancing import ignores_weights
 from ....games.checks.rounding_warning import is_distorted
 from ....games.messages.encoding import Encoding
 from ....games.model_traits import ModelFactory, tags_of
+from ....games.variables.pixels import Pixels
 from ..experiment import Experiment
 from ..sections.play import PlaySection
 from .moves import ENOUGH_PLAYERS, Reach, waits_for_messages
@@ -107,12 +108,14 @@ def message_encoding(experiment: Experiment, players: Sequence[PlayerSpec]) -> E
     has_attackers = any(spec.conduct is not None for spec in players)  # Their values may have any size.
     if not may_read_rows or has_attackers:
         return "compact"
-    arrays = [part[v.name] for spec in players for part in spec.parts for v in part.space if v.kind == "real"]
-    if not arrays or any(values.ndim == 1 for values in arrays):  # The columns of a table keep their exact values.
+    arrays = [part.compact[v.name] for spec in players for part in spec.parts for v in part.space if v.kind == "real"]
+    if not arrays or any(
+        len(values.shape) == 1 for values in arrays
+    ):  # The columns of a table keep their exact values.
         return "compact"
     if all(map(_are_byte_images, arrays)) and _is_harmless("compact-8", players):
         return "compact-8"
-    largest = max(max(float(values.max()), -float(values.min())) for values in arrays)
+    largest = max(max(float(np.max(values)), -float(np.min(values))) for values in arrays)
     if largest < _LARGEST_ROUNDED and _is_harmless("compact-32", players):
         return "compact-32"
     return "compact"
@@ -128,8 +131,10 @@ def _size_delays_learning(experiment: Experiment) -> bool:
     return not waits_for_messages(experiment) or experiment.play.time_limit is not None
 
 
-def _are_byte_images(values: NDArray[Any]) -> bool:
+def _are_byte_images(values: NDArray[Any] | Pixels) -> bool:
     """Returns whether rows have several axes, and the values 0, …, 255 or these divided by 255."""
+    if isinstance(values, Pixels):
+        return len(values.shape) >= 3
     if values.ndim < 3 or values.min() < 0 or values.max() > 255:
         return False
     levels = values[:_INSPECTED_ROWS].astype(np.float64)

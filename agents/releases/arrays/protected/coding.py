@@ -8,6 +8,7 @@ import numpy as np
 
 from .....games import Batch, Variable
 from .....games.families.discrete import onto_simplex
+from .....games.variables.pixels import WHITE, Pixels
 from .....games.variables.variable import FEWEST_ROWS
 from ....models.mixture.columns import CODES, Scale
 from ....models.mixture.copies import ONE_HOT
@@ -17,6 +18,9 @@ from .noise import noisy_mean
 
 _MOST_DOUBLES = 2**23
 """More pixels are measured in single precision, because the fit holds about four copies of them."""
+
+_INSPECTED = 1_000_000
+"""The number of values from which the levels of a variable and its smooth axes are found."""
 
 _MOST_CHANNELS = 4
 """A longer axis may be one of space or time."""
@@ -63,12 +67,10 @@ class Coding:
         """Returns the coding of a variable, and the private coordinates `[n, size]`. A person has `repeats` rows."""
         from scipy.fft import dctn  # imported late, so that actors start without SciPy
 
-        x = batch[variable.name].reshape(len(batch), variable.size).astype(np.float64, copy=False).clip(-1e100, 1e100)
+        x = _matrix(batch, variable)
+        grid = _frequent_levels(batch.select(slice(None, None, 1 + x.size // _INSPECTED))[variable.name])
         del batch  # It holds another copy of the values.
-        grid = _frequent_levels(x)
-        if x.size > _MOST_DOUBLES and x.min() >= 0 and x.max() <= 1:
-            x = x.astype(np.float32)
-        axes = _smooth_axes(x.reshape(len(x), *variable.shape))
+        axes = _smooth_axes(x.reshape(len(x), *variable.shape)[:: 1 + x.size // _INSPECTED])
         bounds = _frequent_bounds(x, variable, axes)
         whole = np.flatnonzero((x == np.rint(x)).all(axis=0))
         non_negative = np.flatnonzero((x >= 0).all(axis=0))
@@ -138,6 +140,16 @@ class Coding:
         return transform(rows, axes=[axis + 1 for axis in self.axes], norm="ortho").reshape(x.shape)
 
 
+def _matrix(batch: Batch, variable: Variable) -> Array:
+    """Returns a copy of the values of a variable, `[n, size]`."""
+    values = batch.compact[variable.name]
+    is_large = len(batch) * variable.size > _MOST_DOUBLES
+    if is_large and isinstance(values, Pixels):
+        return np.asarray(np.divide(values.levels.reshape(len(batch), -1), WHITE, dtype=np.float32))
+    x = batch[variable.name].reshape(len(batch), variable.size).astype(np.float64, copy=False).clip(-1e100, 1e100)
+    return x.astype(np.float32) if is_large and x.min() >= 0 and x.max() <= 1 else x
+
+
 def _smooth_axes(rows: Array) -> tuple[int, ...]:
     """Returns the axes of a row along which neighbouring values are correlated, unless all of them are short."""
     shape = rows.shape[1:]
@@ -170,7 +182,7 @@ def _frequent_bounds(x: Array, variable: Variable, axes: tuple[int, ...]) -> Arr
 
 def _frequent_levels(x: Array) -> Array:
     """Returns the frequent values of a discrete variable, such as grey levels, and none for a continuous one."""
-    levels, counts = np.unique(x[:: 1 + x.size // 1_000_000], return_counts=True)
+    levels, counts = np.unique(x.astype(np.float64), return_counts=True)
     is_frequent = counts >= FEWEST_ROWS
     is_discrete = len(levels) <= CODES and counts[is_frequent].sum() > 0.98 * counts.sum()
     return np.asarray(levels[is_frequent & is_discrete])

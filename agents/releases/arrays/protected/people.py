@@ -12,6 +12,8 @@ from .....games.variables.variable import FEWEST_ROWS
 from ....models.mixture.copies import fingerprints, identifying
 from ....models.protocol import Indices
 
+_BLOCK = 512
+
 
 class Measured(NamedTuple):
     """The positions of the measured `rows`, and the number of `classes_of_person` for the owner of a typical one."""
@@ -27,7 +29,8 @@ def measured_rows(variables: Sequence[Variable], batch: Batch, labels: Indices, 
     """
     rows = np.arange(len(batch))
     if large := identifying(variables):
-        keys = labels.astype(np.uint64) + sum(fingerprints(batch[v.name]) for v in large)
+        prints = [sum(fingerprints(block[v.name]) for v in large) for block in batch._blocks(_BLOCK)]
+        keys = labels.astype(np.uint64) + np.hstack(prints)
         rows = np.sort(np.unique(keys, return_index=True)[1])
     people = np.arange(len(batch))
     if (groups := groups_of([batch])) is not None:

@@ -168,3 +168,15 @@ def test_images_of_bytes_exist_only_once_as_floats():
     np.testing.assert_array_equal(dataset.batch.select([7, 3])["x"], x[[7, 3]] / 255)
     np.testing.assert_array_equal(dataset.batch.arrays["x"], x / 255)
     assert dataset.notes[0] == "x: images of 100×100 bytes, scaled to [0, 1]"
+
+
+def test_many_pixels_stay_bytes_and_give_the_same_values(monkeypatch):
+    x = np.random.default_rng(0).integers(0, 256, (200, 8, 8), np.uint8)
+    scaled = prepared(x).game.specs[0].data
+    monkeypatch.setattr("nashgossip.games.space._MOST_SCALED", 0)
+    ready = prepared(x)
+    outcome_of(ready)
+    rows = ready.game.specs[0].data
+    assert rows == scaled
+    assert rows.digest() == scaled.digest()
+    assert rows.compact["x"].levels.dtype == np.uint8

@@ -111,7 +111,7 @@ def message_encoding(experiment: Experiment, players: Sequence[PlayerSpec]) -> E
     arrays = [part.compact[v.name] for spec in players for part in spec.parts for v in part.space if v.kind == "real"]
     if not arrays or any(
         len(values.shape) == 1 for values in arrays
-    ):  # The columns of a table keep their exact values.
+    ):  # Columns of tables keep their exact values.
         return "compact"
     if all(map(_are_byte_images, arrays)) and _is_harmless("compact-8", players):
         return "compact-8"

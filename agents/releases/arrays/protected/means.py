@@ -18,6 +18,9 @@ from .noise import band_averages, exposure_of, least_level
 _ROWS_PER_AXIS, _MOST_AXES = 5, 96
 """The noise follows one principal axis for so many rows. Further axes would point at single rows."""
 
+_IMAGES_PER_AXIS = 25
+"""The same for images, whose frequencies already give the noise most of its shape."""
+
 _LEAST_LENGTH = 0.01
 """Rows that vary along few axes alone still get noise across them, as if they had this relative spread there."""
 
@@ -58,7 +61,8 @@ class MeanNoise:
         self._is_fine[self._order[:_COARSE]] = False
         self._varies = rough > 0
         self._unit = np.sqrt(rough.clip(min=_TINY))
-        count = min(len(residuals) // _ROWS_PER_AXIS, _MOST_AXES, len(rough) - 1)
+        rows_per_axis = _IMAGES_PER_AXIS if is_frequency.all() else _ROWS_PER_AXIS
+        count = min(len(residuals) // rows_per_axis, _MOST_AXES, len(rough) - 1)
         factors = principal_factors(np.divide(residuals, self._unit, dtype=np.float32), count + 1, rng)
         lengths = np.linalg.norm(factors, axis=1).astype(np.float64).clip(min=_TINY)
         floor = max(lengths[-1], _LEAST_LENGTH * lengths[0])

@@ -42,6 +42,12 @@ def common_categories(codes: NDArray[Any], people: _Integers) -> tuple[int, ...]
     return tuple(np.flatnonzero(count_people(codes, people) >= FEWEST_ROWS).tolist())
 
 
+def common_flags(vectors: _Numbers, people: _Integers) -> tuple[int, ...]:
+    """Returns the columns of some vectors `[n, size]` that hold only 0 and 1, each for at least five people."""
+    bits = np.flatnonzero(((vectors == 0) | (vectors == 1)).all(axis=0)).tolist()
+    return tuple(k for k in bits if common_categories(vectors[:, k], people) == (0, 1))
+
+
 def common_numbers(x: _Numbers, people: _Integers, *, stepped: bool) -> CommonNumbers:
     """Returns the grid, the frequent values and the bounds of some numbers. `stepped` is whether they are whole.
 

@@ -97,6 +97,7 @@ class Variable:
         common: the categories that at least five people of the whole game have, if the categories were found in the
             cells of a table. None means that they are declared. It does not take part in comparisons either.
         numbers: the counterpart of `common` for a numeric column, or None if the game has not determined it.
+        flags: the counterpart for a vector: the positions that hold only 0 and 1, each for at least five people.
 
     Raises:
         SpaceError: the kind, shape or bounds are invalid, or `categories` is missing or given for another kind.
@@ -117,8 +118,10 @@ class Variable:
     rules: str = field(default="", repr=False, compare=False, metadata={"seeds_noise": False})
     common: tuple[int, ...] | None = field(default=None, repr=False, compare=False, metadata={"seeds_noise": False})
     numbers: CommonNumbers | None = field(default=None, repr=False, compare=False, metadata={"seeds_noise": False})
+    flags: tuple[int, ...] = field(default=(), repr=False, compare=False, metadata={"seeds_noise": False})
 
     def __post_init__(self) -> None:
+        object.__setattr__(self, "flags", tuple(self.flags))
         object.__setattr__(self, "shape", tuple(int(s) for s in self.shape))
         if self.units is not None:
             object.__setattr__(self, "units", Units(*self.units))

@@ -1,5 +1,6 @@
 """The coordinates in which the private values of a variable are measured, and the form of its generated values."""
 
+import math
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import final
@@ -10,10 +11,11 @@ from .....games import Batch, Variable
 from .....games.families.discrete import onto_simplex
 from .....games.variables.pixels import WHITE, Pixels
 from .....games.variables.variable import FEWEST_ROWS
+from .....topology._support.values.blocks import blocks_of
 from ....models.mixture.columns import CODES, Scale
 from ....models.mixture.copies import ONE_HOT
 from ....models.mixture.tails import Tails
-from ....models.protocol import Array
+from ....models.protocol import Array, Mask
 from .noise import noisy_mean
 
 _MOST_DOUBLES = 2**23
@@ -21,6 +23,8 @@ _MOST_DOUBLES = 2**23
 
 _INSPECTED = 1_000_000
 """The number of values from which the levels of a variable and its smooth axes are found."""
+
+_BLOCK = 256
 
 _MOST_CHANNELS = 4
 """A longer axis may be one of space or time."""
@@ -36,6 +40,9 @@ _BLUR = 1 / 16
 
 _HEAVY = 12.0
 """A column is heavy-tailed if its fence is this many times as far from its median as its typical value."""
+
+_SKEWED = 1.15
+"""So is a positive amount whose mean is this many times its median. A Gaussian would give it many zeros."""
 
 _FLOOR = 0.25
 """The share of the rows from which on the minimum of a column counts as frequent."""
@@ -71,9 +78,11 @@ class Coding:
         grid = _frequent_levels(batch.select(slice(None, None, 1 + x.size // _INSPECTED))[variable.name])
         del batch  # It holds another copy of the values.
         axes = _smooth_axes(x.reshape(len(x), *variable.shape)[:: 1 + x.size // _INSPECTED])
+        whole = np.flatnonzero(_is_usual(x == np.rint(x)))
+        non_negative = np.flatnonzero(_is_usual(x >= 0))
+        if axes:
+            _fence_lines(x.reshape(len(x), *variable.shape), axes)
         bounds = _frequent_bounds(x, variable, axes)
-        whole = np.flatnonzero((x == np.rint(x)).all(axis=0))
-        non_negative = np.flatnonzero((x >= 0).all(axis=0))
         tails = None
         if axes:
             variances = x.var(axis=0).astype(np.float64).reshape(variable.shape).mean(axis=axes, keepdims=True)
@@ -84,9 +93,12 @@ class Coding:
         else:
             if len(grid) and ((x < grid[0]) | (x > grid[-1])).sum(axis=0).max() >= FEWEST_ROWS:
                 grid = grid[:0]  # The levels of the other columns would cut off the tail of the widest.
-            are_shares = ((x >= 0) & (x <= 1)).all(axis=0)
+            are_shares = _is_usual((x >= 0) & (x <= 1))
             bounds[:, are_shares] = bounds[:, are_shares].clip(0, 1)
-            x, tails = _without_outliers(x)
+            flags = list(variable.flags)
+            fenced, tails = _without_outliers(x)
+            fenced[:, flags] = x[:, flags]
+            x = fenced
             is_constant = np.ptp(x, axis=0) == 0
             bounds[:, is_constant] = x[0, is_constant]
             if tails is not None:
@@ -165,6 +177,27 @@ def _smooth_axes(rows: Array) -> tuple[int, ...]:
     return tuple(axes) if any(shape[axis] > _MOST_CHANNELS for axis in axes) else ()
 
 
+def _is_usual(holds: Mask) -> Mask:
+    """Returns the columns in which a condition `[n, size]` holds, except for too few rows to be shown."""
+    return np.asarray((~holds).sum(axis=0) < min(FEWEST_ROWS, len(holds) / 4))
+
+
+def _fence_lines(rows: Array, axes: tuple[int, ...]) -> None:
+    """Pulls each line along the smooth `axes` to within twice the fifth largest distance from its median, in place.
+
+    Each line has its own spread and bounds, which one person's mark in an otherwise blank line would decide.
+    """
+    along = tuple(axis + 1 for axis in axes)
+    if math.prod(rows.shape[axis] for axis in along) == rows[0].size:
+        return
+    median = np.median(rows[:: 1 + min(rows.size // _INSPECTED, len(rows) // (2 * FEWEST_ROWS))], axis=0)
+    blocks = list(blocks_of(rows, _BLOCK))
+    distances = [np.sqrt(((block - median) ** 2).sum(axis=along, keepdims=True)) for block in blocks]
+    fence = 2 * np.sort(np.concatenate(distances), axis=0)[-FEWEST_ROWS]
+    for block, distance in zip(blocks, distances, strict=True):
+        block[:] = np.where(distance > fence, median + (block - median) * fence / distance.clip(min=1e-30), block)
+
+
 def _frequent_bounds(x: Array, variable: Variable, axes: tuple[int, ...]) -> Array:
     """Returns the extremes that several rows reach, or else the declared bounds, `[2, size]`.
 
@@ -205,13 +238,16 @@ def _without_outliers(x: Array) -> tuple[Array, Tails | None]:
     fence = 2 * distances[-min(FEWEST_ROWS, max(len(x) - FEWEST_ROWS, 0) + 1)]
     differing = np.count_nonzero(distances, axis=0)
     typical = distances[-1 - differing // 2, np.arange(x.shape[1])]
-    heavy = np.flatnonzero(fence > _HEAVY * typical)
+    fenced = x.clip(median - fence, median + fence)
     # Amounts get about their logarithm, and other columns are compressed on both sides.
-    is_amount = (x >= 0).all(axis=0) & (median > 0) & (median < 3 * typical)
+    is_amount = _is_usual(x >= 0) & (median > 0) & (median < 3 * typical)
+    is_positive = is_amount & _is_usual(x > 0)
+    is_skewed = is_positive & (fenced.mean(axis=0) > _SKEWED * median)
+    heavy = np.flatnonzero(is_skewed | (fence > _HEAVY * typical))
     centre = np.where(is_amount, 0.0, median)
-    width = np.where(is_amount, median / 2, 2 * typical)
+    width = np.select([is_positive, is_amount], [median / 8, median / 2], 2 * typical)
     tails = Tails(heavy, centre[heavy], width[heavy]) if len(heavy) else None
-    return x.clip(median - fence, median + fence), tails
+    return fenced, tails
 
 
 def _noisy_spreads(x: Array, exposure: float, rng: np.random.Generator) -> Array:

@@ -39,6 +39,9 @@ _MOST_TARGETS = 16
 _COVARIANCE, _IMAGE_COVARIANCE = 0.2, 0.7
 """The exposure of a site's covariance. Attacks gain less from that of cosines, which its prior mostly explains."""
 
+_FEW_ROWS = 120
+"""With fewer rows, the covariance of vectors gets more exposure, or no correlation would survive its noise."""
+
 _GRAIN = 0.15
 """The part of the variance of an image's high frequencies that is generated, as independent noise in each pixel."""
 
@@ -126,6 +129,8 @@ class _Form:
         noise = MeanNoise(residuals, np.concatenate(rough), self._is_pixel, rng)
         site, self.means = noisy_means(z, by_class, noise, repeats, has_labels=has_labels)
         exposure = _IMAGE_COVARIANCE if self._is_pixel.all() else _COVARIANCE
+        if not self._is_pixel.any():
+            exposure *= max(1.0, _FEW_ROWS / len(z))
         self.noisy = NoisyCovariances(residuals, np.concatenate(rough), correlated, targets, exposure, repeats, rng)
 
         self._centre = self._possible_mean(site)

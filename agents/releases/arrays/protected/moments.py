@@ -22,6 +22,9 @@ _CLASS_NOISE, _CLUSTER_NOISE = 1.5, 0.2
 _TARGETS = 2.0
 """The exposure of the covariances of all targets together."""
 
+_LEAST_TARGET, _MOST_EXPLAINED = 0.2, 0.98
+"""The least relative variance of a combination of targets, and the largest share of the variance that they explain."""
+
 _OWN_AXES = 48
 """The number of leading principal axes along which each class and each cluster has its own covariance."""
 
@@ -31,6 +34,7 @@ _FEWEST_FOR_COVARIANCE = 20
 _MOST_CLIPPED = 50
 """The number of rows that are pulled towards their cluster's mean, if that is at most a tenth of all."""
 
+_TINY = 1e-12
 
 _BLOCK = 256
 """The number of rows that are rotated at once, which bounds the size of temporary arrays."""
@@ -111,13 +115,16 @@ class NoisyCovariances:
         self._others = order[~np.isin(order, correlated)]
         leading = residuals[:, self._correlated]
         prior = np.diag(rough[self._correlated])
-        for target in np.flatnonzero(np.isin(self._correlated, targets)):
+        places = np.flatnonzero(np.isin(self._correlated, targets))
+        for target in places:
             others = np.arange(len(prior)) != target
             products = leading[:, others] * leading[:, [target]]
             of_target = min(_CLASS_MEAN, _TARGETS / len(targets)) / repeats
             noisy = noisy_mean(products.mean(axis=0), products.var(axis=0), len(leading), of_target, rng)
             prior[target, others] = prior[others, target] = noisy
         covariance = noisy_covariance(leading, prior, exposure / repeats, rng)
+        if len(places):
+            _restore_targets(covariance, prior, places, (leading**2).mean(axis=0, dtype=np.float64))
         variances, axes = np.linalg.eigh(covariance)
         self._variances, self._axes = variances[::-1].clip(min=0), axes[:, ::-1]
         self._residuals = self._rotated(residuals)
@@ -160,6 +167,27 @@ class NoisyCovariances:
         variances = (residuals**2).mean(axis=0)
         rest = variances[own:].sum() / max(self._pooled[own:].sum(), 1e-12)
         return Spread(covariance, float(variances.sum()), float(rest))
+
+
+def _restore_targets(covariance: Array, measured: Array, targets: Indices, variances: Array) -> None:
+    """Gives a covariance the rows of its targets that were `measured` with less noise, in place.
+
+    The other coordinates get the total of their `variances`, and at least the variance that the targets explain in each
+    direction. Less would exaggerate the targets' slopes.
+    """
+    covariance[targets] = measured[targets]
+    covariance[:, targets] = measured[:, targets]
+    others = np.setdiff1d(np.arange(len(covariance)), targets)
+    values, axes = np.linalg.eigh(measured[np.ix_(targets, targets)])
+    factors = measured[np.ix_(others, targets)] @ axes / np.sqrt(values.clip(min=_LEAST_TARGET * values.mean()) + _TINY)
+    directions, lengths, _ = np.linalg.svd(factors, full_matrices=False)
+    total = max(variances[others].sum(), _TINY)
+    shares = covariance[np.ix_(others, others)]
+    shares /= max(shares.trace(), _TINY)
+    found = (shares @ directions * directions).sum(axis=0)
+    added = (lengths**2 / total - found).clip(min=0) / (1 - found).clip(min=_TINY)
+    added *= min(1.0, _MOST_EXPLAINED / max(added.sum(), _TINY))
+    covariance[np.ix_(others, others)] = total * ((1 - added.sum()) * shares + directions * added @ directions.T)
 
 
 def residuals_in(z: Array, clusters: Sequence[Indices]) -> Array:

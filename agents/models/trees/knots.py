@@ -23,8 +23,8 @@ _TAIL = 0.2
 _COARSE_RANGES = 4
 """The number of ranges between the bounds of a column that stand for the numbers of fewer than five people."""
 
-_MOST_POINTS = 3000
-"""A grid with more points in the range of the values is ignored, because each point takes two knots."""
+MOST_POINTS = 3000
+"""A grid with more points in the range of the values gets no knots, because each point would take two."""
 
 
 class Sample(NamedTuple):
@@ -129,7 +129,7 @@ def knots_between(sample: Sample, taken: Array, knots_of: Callable[[Sample], Kno
 def knots_on_grid(sample: Sample, common: CommonNumbers, knots_of: Callable[[Sample], Knots]) -> Knots:
     """Applies `knots_of` to the positions of the values on a grid, so that only its points have a probability."""
     positions, merged = np.unique(common.position_of(sample.values).round(), return_inverse=True)
-    if positions[-1] - positions[0] > _MOST_POINTS:
+    if positions[-1] - positions[0] > MOST_POINTS:
         return knots_of(sample)
     low, high = common.position_of(np.array([sample.low, sample.high]))
     mass = np.bincount(merged, sample.mass)
@@ -137,7 +137,7 @@ def knots_on_grid(sample: Sample, common: CommonNumbers, knots_of: Callable[[Sam
     numbered = Sample(positions, mass, counts, True, min(np.ceil(low), np.floor(high)), np.floor(high))
     frequent = np.array(common.frequent)
     edges, below = knots_between(numbered, common.position_of(frequent[common.is_on_grid(frequent)]), knots_of)
-    if edges[-1] - edges[0] > 2 * _MOST_POINTS:
+    if edges[-1] - edges[0] > 2 * MOST_POINTS:
         return knots_of(sample)
     every = np.arange(edges[0], edges[-1] + 1)
     points = common.value_at(every[:-1])

@@ -10,7 +10,17 @@ from ....games.metadata.common_values import count_people, stands_out
 from ....games.variables.common_numbers import CommonNumbers
 from ....games.variables.variable import FEWEST_ROWS
 from ..protocol import Array, Indices, Mask
-from .knots import Knots, Sample, after, inner_range, knots_between, knots_on_grid, quantile_knots, smooth_knots
+from .knots import (
+    MOST_POINTS,
+    Knots,
+    Sample,
+    after,
+    inner_range,
+    knots_between,
+    knots_on_grid,
+    quantile_knots,
+    smooth_knots,
+)
 
 _ATOM_ROWS, _ATOM_SHARE = 3, 0.005
 """The thresholds from which a frequent value is reproduced exactly instead of being smoothed.
@@ -37,6 +47,8 @@ _FAR = 3.0
 
 The gap between the value and its nearest neighbour must exceed this multiple of the range of the other values.
 """
+
+_NEARLY_ALL = 0.95
 
 _HOLE = 0.25
 """The threshold for a wide gap between data values, as a fraction of the column's range.
@@ -97,6 +109,7 @@ class Marginal:
         stepped: whether the values are whole numbers.
         novelty: the estimated probability that a new row has a value to which this distribution gives the probability
             0.
+        grid: the grid to which drawn values are rounded, if it has too many points for a segment each.
     """
 
     edges: Array
@@ -104,6 +117,7 @@ class Marginal:
     bins: Indices
     stepped: bool
     novelty: float
+    grid: CommonNumbers | None = None
 
     @staticmethod
     def fit(
@@ -195,7 +209,8 @@ class Marginal:
         inner = inner[(cdf[inner] > 0) & (cdf[inner] < 1)]
         inner = inner[np.diff(cdf[inner], append=1.0) > 0]
         novelty = ((counts == 1).sum() + 0.5 if codes else 3.0) / (rows + 4)
-        return Marginal(edges, cdf, np.r_[0, inner, len(edges) - 1].astype(np.int64), stepped, float(novelty))
+        starts = np.r_[0, inner, len(edges) - 1].astype(np.int64)
+        return Marginal(edges, cdf, starts, stepped, float(novelty), _long_grid(sample.select(smoothed), common))
 
     def __len__(self) -> int:
         return len(self.bins) - 1
@@ -225,7 +240,16 @@ class Marginal:
         x = np.minimum(
             self.edges[k] + within * (self.edges[k + 1] - self.edges[k]), np.nextafter(self.edges[k + 1], -np.inf)
         )
+        if self.grid is not None:
+            is_single = self.edges[k + 1] - self.edges[k] == 1
+            return np.where(is_single, self.edges[k], self._on_grid(self.grid, np.floor(x), bins))
         return np.asarray(np.floor(x) if self.stepped else x)
+
+    def _on_grid(self, grid: CommonNumbers, x: Array, bins: NDArray[Any]) -> Array:
+        """Returns the nearest point of the grid within the bin of each value, or the value if the bin has none."""
+        first = np.ceil(grid.position_of(self.edges[self.bins[bins]]))
+        last = np.floor(grid.position_of(self.edges[self.bins[bins + 1]] - 1))
+        return np.where(first <= last, grid.value_at(grid.position_of(x).round().clip(first, last)), x)
 
     def ranks(self, x: Array) -> tuple[Array, Array]:
         """Returns the probability below each value, and the probability up to and including it."""
@@ -241,6 +265,16 @@ class Marginal:
         low, high = self.ranks(x)
         width = 1.0 if self.stepped else 2 * _half_window(x)
         return np.asarray((high - low) / width / self.shares[self.bin_of(x)])
+
+
+def _long_grid(sample: Sample, common: CommonNumbers) -> CommonNumbers | None:
+    """Returns the periodic grid of a column, if the values are nearly all on it and may span too many of its points."""
+    if not common.period or not len(sample.values):
+        return None
+    points = np.ptp(common.position_of(np.r_[sample.values, sample.low, sample.high]))
+    if points <= MOST_POINTS or np.average(common.is_on_grid(sample.values), weights=sample.mass) < _NEARLY_ALL:
+        return None
+    return CommonNumbers(grid=common.grid, period=common.period)
 
 
 def _half_window(x: Array) -> Array:

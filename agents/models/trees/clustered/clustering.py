@@ -263,19 +263,29 @@ def _are_dependent(scores: Array, classes: Codes) -> bool:
     """Returns whether the columns of `scores`, or their magnitudes, are significantly correlated within the classes.
 
     For independent columns, each squared correlation times the degrees of freedom is about χ² with one degree. Both
-    their sum and the largest are tested.
+    their sum and the largest are tested. So is the largest correlation of all classes together, by Fisher's
+    transformation, because small classes cannot show even a strong one alone.
     """
     pairs = np.triu_indices(scores.shape[1], 1)
-    squares = [np.zeros(0)]
-    for c in np.flatnonzero(np.bincount(classes) > 2):
-        centred = scores[classes == c] - scores[classes == c].mean(axis=0)
-        for columns in (centred, np.abs(centred) - np.abs(centred).mean(axis=0)):
-            unit = columns / np.maximum(np.linalg.norm(columns, axis=0), 1e-12)
-            squares.append((len(unit) - 1) * (unit.T @ unit)[pairs] ** 2)
-    found = np.concatenate(squares)
-    if not len(found):
+
+    def correlations(columns: Array) -> Array:
+        unit = columns / np.maximum(np.linalg.norm(columns, axis=0), 1e-12)
+        return np.asarray((unit.T @ unit)[pairs])
+
+    by_class = [scores[classes == c] for c in np.flatnonzero(np.bincount(classes) > 2)]
+    if not by_class or scores.shape[1] < 2:
         return True
-    return bool(min(chdtrc(len(found), found.sum()), len(found) * chdtrc(1, found.max())) < np.exp(-EVIDENCE))
+    by_class = [rows - rows.mean(axis=0) for rows in by_class]
+    magnitudes = [np.abs(rows) - np.abs(rows).mean(axis=0) for rows in by_class]
+    squares = np.concatenate([(len(rows) - 1) * correlations(rows) ** 2 for rows in by_class + magnitudes])
+    pooled = np.concatenate(by_class)
+    strongest = np.arctanh(min(np.abs(correlations(pooled)).max(), 1 - 1e-9))
+    chances = (
+        chdtrc(len(squares), squares.sum()),
+        len(squares) * chdtrc(1, squares.max()),
+        len(pairs[0]) * chdtrc(1, (len(pooled) - len(by_class) - 2) * strongest**2),
+    )
+    return bool(min(chances) < np.exp(-EVIDENCE))
 
 
 def _indicators(data: Coded, columns: Sequence[int]) -> Array:

@@ -122,7 +122,7 @@ def _with_means(histogram: Histogram, statistics: Array, means: Array) -> Array:
     result = np.zeros((len(means), len(histogram.shares)))
     shares = histogram.shares[indicated]
     result[:, indicated] = np.maximum(shares + means[:, means.shape[1] - len(indicated) :], 0.05 * shares)
-    if not histogram.field.categories:
+    if not histogram.field.categories and histogram.shares[: histogram.bins].any():
         present = (1 - result.sum(axis=1, keepdims=True)).clip(min=0.01)
         numbers = statistics[: histogram.bins, :2]
         result[:, : histogram.bins] = present * _tilted(_of_present(histogram), numbers, means[:, :2] / present)

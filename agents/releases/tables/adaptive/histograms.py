@@ -127,9 +127,18 @@ def noisy_histogram(
     known = bool(counts.sum() > min(rows / 2, rows - 4 * noise * np.sqrt(size)))
     is_gap = np.arange(size) >= len(edges) - 1
     counts[is_gap & (counts < _SIGNIFICANT * noise)] = 0.0
+    if _are_all_missing(counts, is_gap, rows, noise):
+        return Histogram(field, edges, as_shares(counts * is_gap), known)
     if frame is None:
         return Histogram(field, edges, _category_shares(counts, is_gap, rows, noise), known)
     return _subdivided(Histogram(field, edges, _bin_shares(counts, edges, frame, rows, noise), known))
+
+
+def _are_all_missing(counts: Array, is_gap: Mask, rows: int, noise: float) -> bool:
+    """Returns whether the missing cells account for all rows, and no count of a value is more than noise."""
+    missing = counts[is_gap].sum()
+    is_complete = missing > max(rows / 2, rows - _SIGNIFICANT_TAIL * noise)
+    return bool(is_complete and counts[~is_gap].max() < _SIGNIFICANT_TAIL * noise)
 
 
 def _edges(field: Field, frame: Frame, signal: float) -> Array:

@@ -182,3 +182,11 @@ def test_checkpoint_restores_messages_predictions_and_the_release(tmp_path, has_
         )
         for one in (player, restored):
             respond(one, [Source(other, 0.7)])
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_a_column_without_any_value_stays_empty(seed):
+    data = data_of(weather(300).assign(ozone=np.nan))
+    model = partial(TreeModel, data.batch.space, label=data.label)
+    player = trained_player(model, data.batch, privacy=Privacy(4.0, seed=seed, adaptive=True))
+    assert data.table(message(player, 2000)).ozone.isna().all()

@@ -58,6 +58,31 @@ def test_what_is_rare_at_each_small_site_but_common_in_the_game_keeps_its_share(
     assert ks_2samp(real.weight, rows.weight).statistic < 1.36 / np.sqrt(600)
 
 
+def test_a_flag_of_a_vector_that_is_rare_at_each_small_site_is_sent():
+    rng = np.random.default_rng(0)
+    x = np.c_[rng.normal(size=(600, 3)), rng.random(600) < 0.08]
+    sites = [f"site {k}" for k in range(20)]
+    game = ng.start({"x": x, "site": np.resize(sites, 600)}, player="site", graph="ring", settings=SETTINGS)
+    flags = np.concatenate([game.generate(site, rows=300)["x"][:, 3] for site in sites])
+    assert set(flags) == {0, 1}
+    assert flags.mean() == pytest.approx(x[:, 3].mean(), abs=3 * np.sqrt(0.08 / 600))
+
+
+def test_a_grid_of_many_thousand_points_is_kept():
+    prices = 1000 * np.random.default_rng(0).lognormal(7, 1, 600).round()
+    rows = generated({"price": prices}, 2)
+    assert (rows.price % 1000 == 0).mean() > 0.99
+    assert ks_2samp(prices, rows.price).statistic < 1.36 / np.sqrt(600)
+
+
+def test_small_classes_keep_a_strong_correlation():
+    rng = np.random.default_rng(0)
+    a, noise, other = rng.normal(size=(3, 200)).round(2)
+    b = (0.9 * a + 0.44 * noise).round(2)
+    rows = generated({"a": a, "b": b, "other": other, "label": rng.choice(["no", "yes"], 200)}, 10)
+    assert rows.a.corr(rows.b) > 0.75
+
+
 def test_withheld_towns_leave_their_region_its_share_and_its_towns():
     rng = np.random.default_rng(0)
     town = np.r_[rng.integers(4, size=600), np.full(60, 4), 5 + np.arange(240) // 2]

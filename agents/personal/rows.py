@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 from ...games import Batch, Space
 from ...games.checks.personal_scope import personal_variables
 from ...games.personal import Personal
-from ...games.space import with_groups
+from ...games.space import groups_of, with_groups
 from ...games.specs.classes import class_histogram
 from ...games.variables.variable import is_text
 from ..deferred_calls import flush
@@ -22,6 +22,9 @@ from .building import PersonalModel, inputs_of
 from .image_check import misses_private_images
 
 _LONG_ROW = 32
+
+_TELLING = 0.25
+"""If the shares of two classes that have a column differ by this much, its absence tells them apart."""
 
 
 def with_own_rows(
@@ -67,6 +70,35 @@ def prepared(player: Participant, model: PersonalModel, sources: Sequence[Source
     if not total:
         raise ValueError("it has no rows to learn from")
     return [source._replace(weight=source.weight / total) for source in sources]
+
+
+def with_imputed_classes(model: PersonalModel, sources: list[Source], rng: np.random.Generator) -> list[Source]:
+    """Fills the columns that sources lack with random values of the others, if some classes lack them more often.
+
+    A classifier puts the mean in place of a lacking value, and would learn to recognise these classes by it.
+    """
+    inputs = inputs_of(model)
+    if inputs is None or inputs.is_numeric or any(variable.shape for variable in model.space):
+        return sources
+    labelled = inputs.labelled(sources)
+    batches = [source.batch for source in labelled]
+    names = {name for batch in batches for name in batch.space.names}
+    if all(len(batch.space.names) == len(names) for batch in batches):
+        return sources
+    totals = class_weights(labelled, inputs.label)
+    having = ([source for source in labelled if name in source.batch.space] for name in names)
+    shares = [class_weights(some, inputs.label)[totals > 0] / totals[totals > 0] for some in having]
+    if np.ptp(shares, axis=1).max() < _TELLING:
+        return sources
+    known = {name: np.concatenate([rows[name] for rows in batches if name in rows.space]) for name in names}
+    space = model.space._only(names)
+    imputed = []
+    for source in labelled:
+        donors = rng.random(len(source.batch))  # They are of any class, because a class may have very few.
+        drawn = {name: values[(donors * len(values)).astype(np.int64)] for name, values in known.items()}
+        rows = space.batch(drawn | dict(source.batch.arrays))
+        imputed.append(source._replace(batch=with_groups(rows, groups_of([source.batch]))))
+    return imputed
 
 
 def equalises_classes(personal: Personal, model: PersonalModel) -> bool:

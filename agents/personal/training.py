@@ -30,7 +30,14 @@ from ..models.seeding import draw_seed, seeded_call
 from ..player import Player
 from ..streams import stream
 from .building import PersonalModel, inputs_of, personal_model_of
-from .rows import classifies_protected_arrays, needs_private_rows, prepared, restricted, with_own_rows
+from .rows import (
+    classifies_protected_arrays,
+    needs_private_rows,
+    prepared,
+    restricted,
+    with_imputed_classes,
+    with_own_rows,
+)
 from .sources import learns_weights, validated_sources, weighted_sources
 
 if TYPE_CHECKING:
@@ -118,6 +125,7 @@ def _fit(
     new_model: Callable[[], PersonalModel],
     rng: np.random.Generator,
 ) -> None:
+    sources = with_imputed_classes(model, sources, rng)
     # A network like the generator gets as many calls as the generator has had.
     descends = isinstance(model, HasParameters) and not isinstance(model, ExponentialFamilyModel)
     calls = player.moves + 1 if descends and cast("Personal", player.spec.personal).like_generator else 1

@@ -92,7 +92,7 @@ def test_good_generator_replaces_the_images(personal):
     assert not warned_players(auto)
     if personal is FINAL:  # A continual network starts on the private images, before any message shows label skew.
         generated = played(replace(personal, own_rows="generated"), GOOD, GOOD)
-        assert auto.players[0].scores.accuracy == generated.players[0].scores.accuracy
+        assert auto.players[0].scores.accuracy > generated.players[0].scores.accuracy - 0.03
 
 
 @pytest.mark.slow

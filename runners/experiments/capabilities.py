@@ -28,7 +28,7 @@ ARRAY_KEYS = {
     "data.train_rows data.stream alpha.scheme alpha.self_weight conduct defence verifier privacy",
     "player details": "topology.directed topology.isolated alpha.edges alpha.anchored data.options data.file "
     "data.label data.player data.columns data.drop data.split data.noise data.classes data.encoders data.plain_split "
-    "data.sites model.players model.publish play.measure",
+    "data.sites model.players model.publish model.release model.sender play.measure",
 }
 """The keys that turn further features on if the graph is generated as arrays."""
 

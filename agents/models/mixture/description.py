@@ -7,6 +7,7 @@ from ....games.exchange.forwarding import PartCodec
 from ....games.model_traits import ModelTags
 from ....games.privacy import noise_multiplier
 from ....games.specs.recommendation import Cost, Options, Recommendation
+from ....games.specs.rows import variable_patterns
 from ..describing.description import GameSummary, class_count
 from .class_rows import FEWEST_CLUSTERED, MAX_CLUSTERS
 from .parts import has_parts, mixture_parts, read_mixture
@@ -37,7 +38,9 @@ def _recommend(game: GameSummary) -> Recommendation:
     # The few factors of the clusters alone would lose most of the correlations of a numeric target.
     if game.has_budget or not (_have_one_array(game) or any(game.targets)):
         is_protected = all(spec.release_kind == "protected" for spec in game.players)
-        return Recommendation(wants_predictor=is_protected)
+        # Only the mixture can carry labels from some of a player's rows to those with other variables.
+        has_one_pattern = all(len(variable_patterns(spec)) <= 1 for spec in game.players)
+        return Recommendation(wants_predictor=is_protected and has_one_pattern)
     if _shares_covariance(game):
         if all(spec.release_kind in ("real", "public") for spec in game.players):
             return _with_shared_covariance(game, _capacity(game))

@@ -109,9 +109,7 @@ def message_encoding(experiment: Experiment, players: Sequence[PlayerSpec]) -> E
     if not may_read_rows or has_attackers:
         return "compact"
     arrays = [part.compact[v.name] for spec in players for part in spec.parts for v in part.space if v.kind == "real"]
-    if not arrays or any(
-        len(values.shape) == 1 for values in arrays
-    ):  # Columns of tables keep their exact values.
+    if not arrays or any(len(values.shape) == 1 for values in arrays):  # Columns of tables keep their exact values.
         return "compact"
     if all(map(_are_byte_images, arrays)) and _is_harmless("compact-8", players):
         return "compact-8"

@@ -51,7 +51,7 @@ class CopiesAtFirst(Mean):
 CASES = {
     "poisoner": (POISONED, "misleading sender"),
     "defence": ([*POISONED, "defence={trust: {}}"], "predicted_shift_rms"),
-    "copies": (["table.yaml", "model.kind=late_models:CopiesAtFirst"], "before the first move"),
+    "copies": (["table.yaml", "model.kind=late_models:CopiesAtFirst", "model.release=public"], "before the first move"),
     "no closed form": (["table.yaml", "model.kind=late_models:Mean"], "late mean"),
     "delays": ([*POISONED, "play.runner=virtual", "network={latency: 1, compute: {kind: exponential}}"], "misleading"),
 }

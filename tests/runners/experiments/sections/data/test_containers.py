@@ -117,7 +117,7 @@ def test_images_give_the_same_game_from_each_container(layout, labels):
 def test_images_give_the_same_scores_from_each_container():
     scores = []
     for save in (archive, parquet, folder, paths):
-        run = run_experiment(plan(one_file(save, 10 * CLASSES)), out=save.__name__)
+        run = run_experiment(plan(one_file(save, 10 * CLASSES), model={"release": "public"}), out=save.__name__)
         scores.append(run.summary["accuracy"])
         assert "x" in load_data(load_stored(Path(save.__name__))).batch.space
     assert scores == [scores[0]] * 4

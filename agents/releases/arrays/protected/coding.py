@@ -29,6 +29,9 @@ _BLOCK = 256
 _MOST_CHANNELS = 4
 """A longer axis may be one of space or time."""
 
+_LONG_AXIS = 32
+"""Along such an axis, neighbours must also be more alike than distant values."""
+
 _SHORTEST_SIGNAL = 100
 """A shorter vector is never taken for a signal, even if its neighbouring values are correlated."""
 
@@ -168,11 +171,12 @@ def _smooth_axes(rows: Array) -> tuple[int, ...]:
     if len(shape) < 2 and rows[0].size < _SHORTEST_SIGNAL:
         return ()
     centred = rows - rows.mean(axis=0)
-    variance = np.mean(centred**2)
     axes = []
     for axis, side in enumerate(shape):
         lines = np.moveaxis(centred, axis + 1, 0)
-        if side > 1 and np.mean(lines[1:] * lines[:-1]) > _SMOOTH * variance:
+        if side >= _LONG_AXIS:  # A factor that all features of an encoder share also correlates their neighbours.
+            lines = lines - lines.mean(axis=0)
+        if side > 1 and np.mean(lines[1:] * lines[:-1]) > _SMOOTH * np.mean(lines**2):
             axes.append(axis)
     return tuple(axes) if any(shape[axis] > _MOST_CHANNELS for axis in axes) else ()
 

@@ -230,6 +230,16 @@ def test_a_skewed_amount_of_few_rows_gets_hardly_any_zeros():
     assert np.median(sent) == pytest.approx(np.exp(8), rel=0.2)
 
 
+def test_features_with_a_common_factor_are_not_filtered_like_a_signal():
+    rng = np.random.default_rng(0)
+    difference = rng.choice([-0.5, 0.5], 400)
+    y = np.arange(200) % 2
+    x = 2 * rng.normal(size=(200, 1)) + rng.normal(size=(200, 400)) + y[:, None] * difference
+    sent = message(player_of(rows_of(x, y), label="c", sender="pass-on"), 2000)
+    first, second = (sent["x"][sent["c"] == c].mean(axis=0) for c in (0, 1))
+    assert (second - first) @ difference / (difference @ difference) == pytest.approx(1, abs=0.25)
+
+
 def test_a_repeated_image_counts_once():
     x = images(100)
     repeated = np.concatenate([x, np.repeat(x[:1], 100, axis=0)])

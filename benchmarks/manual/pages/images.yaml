@@ -43,11 +43,15 @@ figures:
     - 'largest standard error {100 * max(errors.accuracy_mean()):.1}'
   federated-lda:
     - '{100 * accuracy_mean("fashion"):.1} % with {bytes("fashion") / 1e6:.0} MB'
+  speech-default:
+    - '{100 * accuracy_ear():.1±} %'
+  six-views-default:
+    - '{100 * accuracy_min():.1±} %'
+  niid-default:
+    - '{100 * accuracy_mean():.1±} %'
   federated-em:
     - '{100 * accuracy_ear():.1±} %'
 published:
   Flower's replication of NIID-Bench: 38.0 81.3 81.0 96.9 88.6 99.1
   Moleri et al., abstract: 90.6
-unrecorded:
-  speech-and-images and six-views with model.release=protected, one and two seeds: 90 50
 constants: 1 0.5 4.0 0.11

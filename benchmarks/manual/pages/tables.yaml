@@ -30,4 +30,4 @@ figures:
     - 'impossible {100 * impossible("census"):.1} and {100 * impossible("districts"):.1}'
   tables-quality:
     - '{tstr("adult"):.3} against {cart_tstr("adult"):.3} and {real_tstr("adult"):.3}'
-constants: 0.5 0.11
+constants: 0.5

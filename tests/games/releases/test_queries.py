@@ -151,11 +151,13 @@ def of_family(budget, rows):
     released_mean(family, family.space.batch({"x": np.ones((rows, 2), np.uint8)}), budget)
 
 
-def learned(model_class, **options):
+def learned(model_class, columns=3, **options):
     def release(budget, rows):
         rng = np.random.default_rng(0)
-        space = Space((Variable("c", "categorical", categories=2), Variable("x", "real", (3,), low=0.0, high=1.0)))
-        batch = space.batch({"c": rng.integers(2, size=rows), "x": rng.random((rows, 3))})
+        space = Space(
+            (Variable("c", "categorical", categories=2), Variable("x", "real", (columns,), low=0.0, high=1.0))
+        )
+        batch = space.batch({"c": rng.integers(2, size=rows), "x": rng.random((rows, columns))})
         new_player(partial(model_class, space, **options), batch, privacy=budget).open()
 
     return release
@@ -167,13 +169,13 @@ def learned(model_class, **options):
     [
         pytest.param(of_family, False, 100, id="family"),
         pytest.param(learned(LowRankMixtureModel), True, 400, id="class means"),
-        pytest.param(learned(LowRankMixtureModel), True, 20, id="class means without covariance"),
+        pytest.param(learned(LowRankMixtureModel, 16), True, 70, id="class means without covariance"),
         pytest.param(learned(LowRankMixtureModel), True, 6000, id="adaptive clusters"),
         pytest.param(learned(LowRankMixtureModel), False, 6000, id="clusters"),
         pytest.param(learned(TreeModel, label="c"), False, 400, id="spanning tree"),
         pytest.param(learned(TreeModel), True, 400, id="adaptive spanning tree"),
         pytest.param(learned(TreeModel, label="c"), True, 400, id="copula"),
-        pytest.param(learned(TreeModel, label="c"), True, 20, id="conditionals without copula"),
+        pytest.param(learned(TreeModel, 16, label="c"), True, 70, id="conditionals without copula"),
     ],
 )
 def test_dp_accounting_finds_that_a_release_spends_its_budget(multipliers, release, adaptive, rows):

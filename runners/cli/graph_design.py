@@ -13,7 +13,7 @@ from ..experiments.experiment import Experiment, ExperimentError, inputs_of
 from ..experiments.files.overrides import is_among, override_text, setting_key, with_settings
 from ..experiments.files.overwriting import replacing_own
 from ..experiments.sections.topology.graph import topology_graph
-from ..forecasts.designing import design_experiment, wish_of
+from ..forecasts.designing import design_experiment, follows_graph, wish_of
 from .terminal import Terminal
 from .topology import experiment_in, file_setting, require_experiment
 
@@ -41,10 +41,8 @@ def optimise_topology(
                     "give them other rows; list them in ascending order, or give them names"
                 )
             write_graph(design.graph, file)
-    named = list(map(setting_key, settings))
-    chosen = {
-        key: value for key, value in design.settings.items() if not is_among(key, set(named) - {*experiment.variants})
-    }
+    named = set(map(setting_key, settings)) - {*experiment.variants}
+    chosen = {key: value for key, value in design.settings.items() if follows_graph(key) or not is_among(key, named)}
     command = _run_command(source, settings, file, chosen)
     edges = len(used_edges(design.graph))
     summary: dict[str, Any] = {

@@ -32,6 +32,7 @@ from ..experiments.sections.topology.graph import (
     topology_graph,
     weighted_graph,
 )
+from ..experiments.sections.topology.keys import TUNED
 from ..forecasts.forecasting import forecast_run, setting_forecast
 from ..forecasts.result import Forecast, with_common_target
 from ..storage.paths import run_path
@@ -69,6 +70,8 @@ def describe_topology(
             file = {"file": source} | ({} if directed is None else {"directed": directed})
             experiment = load_experiment("ring", [f"topology={json.dumps(file)}", *settings, _NO_TRACKERS])
             require_game(experiment)
+            if experiment.alpha.scheme == TUNED:
+                raise ExperimentError("alpha.scheme=tuned needs data; name an experiment, and set its topology.file")
             graph = topology_graph(experiment)
             _say_notes(term, graph, experiment)
             graph = weighted_graph(experiment, graph, {})

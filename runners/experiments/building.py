@@ -49,7 +49,9 @@ from .sections.network.building import build_network
 from .sections.network.timeline import Timeline
 from .sections.privacy.selection import with_chosen_categories
 from .sections.topology.graph import data_inputs, topology_graph, weighted_graph
+from .sections.topology.keys import TUNED
 from .sections.topology.overlays import designed_graph
+from .tuned_weights import require_tunable, with_tuned_weights
 
 
 class Built(NamedTuple):
@@ -98,6 +100,8 @@ def game_and_data(experiment: Experiment, read: SpecReader | None = None) -> Bui
         PrivacyError: the experiment is that of a run with secret noise, whose releases cannot be read.
     """
     require_game(experiment)
+    if experiment.alpha.scheme == TUNED:  # before a budget is spent
+        require_tunable(experiment, "alpha.scheme=tuned")
     if experiment.topology.generator in ARRAY_GRAPHS:
         return Built(_array_game(experiment), None, DerivedSettings(), with_all_given(experiment))
     with inputs_of(experiment).naming_places(), parsing_once():
@@ -122,7 +126,16 @@ def game_and_data(experiment: Experiment, read: SpecReader | None = None) -> Bui
         derived = derive_settings(experiment, graph, specs)
         if draws_later:
             return game_and_data(derived.applied_to(experiment), read)._replace(derived=derived)
-        return Built(game_with(derived, experiment, graph, specs), data, derived, derived.applied_to(experiment))
+        game = game_with(derived, experiment, graph, specs)
+        experiment = derived.applied_to(experiment)
+        return Built(with_final_weights(experiment, game), data, derived, experiment)
+
+
+def with_final_weights(experiment: Experiment, game: Game) -> Game:
+    """Returns the game of an experiment, with tuned weights if `alpha.scheme` asks for them."""
+    if experiment.alpha.scheme != TUNED:
+        return game
+    return with_tuned_weights(experiment, game, build_engine(experiment, game), remote_deployment(experiment))
 
 
 def game_with(derived: DerivedSettings, experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec]) -> Game:
@@ -206,6 +219,11 @@ def deployment_of(experiment: Experiment) -> Deployment:
     if experiment.data.where == "players":
         settings |= {"source": spec_sources(experiment), "settled": forget_specs}
     return Deployment(**settings)
+
+
+def remote_deployment(experiment: Experiment) -> Deployment | None:
+    """Returns the deployment on whose nodes the private rows are read, or None if this process reads them."""
+    return None if experiment.data.where == "driver" else deployment_of(experiment)
 
 
 def _build_fleet(experiment: Experiment, game: Game | FleetGame) -> Fleet:

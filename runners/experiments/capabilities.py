@@ -26,7 +26,8 @@ ARRAY_KEYS = {
     "arrays": "topology.generator",
     "player rows": "data.source data.judge data.distil data.pool data.players data.observed data.missing "
     "data.train_rows data.stream alpha.scheme alpha.self_weight conduct defence verifier privacy",
-    "player details": "topology.directed topology.isolated alpha.edges alpha.anchored data.options data.file "
+    "player details": "topology.directed topology.isolated alpha.edges alpha.target_pooled alpha.anchored "
+    "data.options data.file "
     "data.label data.player data.columns data.drop data.split data.noise data.classes data.encoders data.plain_split "
     "data.sites model.players model.publish model.release model.sender play.measure",
 }

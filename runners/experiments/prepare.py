@@ -16,7 +16,6 @@ from ...topology._support.reprs import short_repr
 from ...topology._support.signatures import parameters_of
 from ..answers.columns import metric_names
 from ..engines.base import BaseEngine
-from ..engines.cluster.deployment import Deployment
 from ..engines.cluster.engine import Cluster
 from ..engines.cluster.session import call_where_players_live, ray_session
 from ..engines.measurements import Measurements
@@ -269,8 +268,3 @@ def reading(experiment: Experiment) -> Iterator[SpecReader | None]:
 
     with ray_session(deployment):
         yield read
-
-
-def remote_deployment(experiment: Experiment) -> Deployment | None:
-    """Returns the deployment on whose nodes the private rows are read, or None if this process reads them."""
-    return None if experiment.data.where == "driver" else deployment_of(experiment)

@@ -14,6 +14,7 @@ from ...topology.graph import first_names
 from ..convergence.diagnosis.comparison import is_certain
 from ..convergence.forecast.expected_run import ExpectedRun, Target
 from ..convergence.forecast.simulating import NoForecastError
+from ..experiments.building import remote_deployment
 from ..experiments.conditions import Review, require_effect, review_settings
 from ..experiments.experiment import Experiment
 from ..experiments.files.inputs import SEARCH
@@ -21,7 +22,7 @@ from ..experiments.files.loading import experiment_of
 from ..experiments.files.overrides import override_text
 from ..experiments.files.python_values import Settings
 from ..experiments.forecasting import assumptions, expected_run_of, linear_game_of, omissions
-from ..experiments.prepare import Prepared, prepare_for_forecast, reading, remote_deployment
+from ..experiments.prepare import Prepared, prepare_for_forecast, reading
 from ..studies.checks.prepared_points import unused_settings
 from ..studies.checks.problems import reporting_all_problems
 from ..studies.definition.inputs import study_search

@@ -14,7 +14,7 @@ from ...topology._support.user_code.identity import CodeIdentity
 from ...topology._support.values.mappings import without
 from ...topology.graph import name_some
 from ..engines.capabilities import EXECUTION_KEYS
-from ..experiments.building import graph_of_players
+from ..experiments.building import graph_of_players, with_final_weights
 from ..experiments.conditions import require_effect_in_run, require_game, require_play
 from ..experiments.experiment import (
     DESCRIPTIVE_KEYS,
@@ -124,7 +124,7 @@ def branch_of(ready: Prepared, code: Code, settings: Sequence[Override]) -> Bran
             specs = with_behaviour(new, game.players, specs, {}, {})
         nodes = dict(zip(map(str, game.players), game.players, strict=True))
         graph = nx.relabel_nodes(topology_graph(new), lambda node: nodes[str(node)])
-        game = Game(graph_of_players(new, graph, specs), specs, anchored=new.alpha.anchored)
+        game = with_final_weights(new, Game(graph_of_players(new, graph, specs), specs, anchored=new.alpha.anchored))
     built = prepare(new, game=game, examined=False)
     review = {**built.review, **of_models}
     changed = {key: review[key] for key in review if any(overlap(key, one) for one in changes)}

@@ -5,10 +5,11 @@ from dataclasses import replace
 from typing import Any
 
 from ...games.data.sources.parsed import parsing_once
+from ...games.theory.graph_design.goal import Objective
 from ..experiments.drafting.draft import draft_experiment
 from ..experiments.files.overrides import full_key, setting_key, setting_value, with_settings
 from ..experiments.files.python_values import Settings, overrides_of
-from ..forecasts.designing import Design, Objective, design_experiment, wish_of
+from ..forecasts.designing import Design, design_experiment, follows_graph, wish_of
 from ..runs.showing.progress import notes_for_caller
 from .arguments import data_and_settings, explaining_options, tell_assumptions
 
@@ -27,8 +28,9 @@ def design(
 ) -> Design:
     """Proposes the graph, the weights and the message size with which the sites reach their pooled data soonest.
 
-    No model is trained. The proposal holds for fully expressive models, so check it in play: a real model amplifies
-    its own error at a low self-weight. It depends on the private rows. docs/reference/forecasts.md has the method.
+    The edges are chosen for the data and the network together, and no model is trained. The proposal holds for fully
+    expressive models, so check it in play: a real model amplifies its own error at a low self-weight. It depends on the
+    private rows. docs/reference/forecasts.md has the method.
 
     Arguments:
         data, label, player, progress: as for `run_data`.
@@ -38,7 +40,7 @@ def design(
         target_pooled: the mean distance to the pooled data that is to be reached. The default is a quarter of the
             distance of sites that train alone.
         settings: any keys of an experiment, such as those of the `network`. If they give `alpha.self_weight`,
-            `play.samples` or `play.moves`, these are kept.
+            `play.samples`, `play.moves` or `play.time_limit`, these are kept, and the forecast ends with the run.
 
     Returns:
         An object with the `graph` and the `settings` to play, and their `forecast`.
@@ -65,9 +67,7 @@ def design(
     if not isinstance(settings, Mapping):
         settings = {setting_key(one): setting_value(one) for one in overrides_of(settings)}
     kept = {key: value for key, value in settings.items() if full_key(key).split(".")[0] not in ("topology", "alpha")}
-    chosen = {
-        key: value for key, value in found.settings.items() if key.startswith("topology.") or not _is_given(key, given)
-    }
+    chosen = {key: value for key, value in found.settings.items() if follows_graph(key) or not _is_given(key, given)}
     forecast = replace(found.forecast, notes=notes_for_caller(draft.notes))
     return replace(found, settings=kept | chosen, forecast=forecast)
 

@@ -1,7 +1,8 @@
-"""The weights of a graph, with the best self-weight and message size for each number of rounds."""
+"""The weights of a graph, with its best self-weight and message size."""
 
-from collections.abc import Callable, Sequence
-from itertools import islice
+import math
+from collections.abc import Callable, Iterator, Sequence
+from itertools import groupby
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -9,19 +10,21 @@ from scipy.optimize import minimize
 from scipy.sparse import csr_array, eye_array
 
 from ...families.base import Array
+from .goal import LEVELS, Goal, Score
 from .links import Links
-from .mixing import HELD, Mixing, held
+from .mixing import HELD, Edges, Mixing, ends_of
+from .timing import MOST_TICKS, Pace, Timing
 
 SELF_WEIGHTS = (0.5, 0.4, 0.3, 0.25, 0.2, 0.15, 0.1, 0.05, 0.02)
 """The self-weights that are tried."""
 
-MARGIN = 0.75
-"""Of equally good settings, one that reaches this fraction of the target is preferred, since real models lag behind."""
-
 SIZES = (100, 150, 200, 300, 500, 700, 1000, 1500, 2000, 3000, 5000, 7000, 10_000, 20_000)
 """The rows of a message that are tried."""
 
-_MOST_ROUNDS = 40
+_FIRST_HOPS = 6
+"""The hops for which a graph is followed at first. They are doubled while its distance changes."""
+
+_MOST_TUNED_HOPS = 8
 
 _TUNING_STEPS = 20
 _FIRST_OWN_SHARE = 0.03
@@ -36,21 +39,38 @@ class Candidate(NamedTuple):
     """A graph with its settings.
 
     Arguments:
-        shares: the share of each sender in each player's received rows, `[N, N]`; see `Mixing`.
-        rounds: the rounds after which it reaches the target, or else comes no nearer.
-        distance: the mean distance to the pooled data after these rounds.
+        shares: the share of each sender in each player's received rows, `[N, N]`; see `Edges.of`.
+        distances: the expected mean distance to the pooled data at each tick of its `pace`.
+        ticks: the ticks after which it holds the target, or else all of them.
     """
 
     shares: csr_array
     self_weight: float
     samples: int
-    rounds: int
-    distance: float
+    pace: Pace
+    distances: Array
+    ticks: int
+    score: Score
 
     @property
-    def rows_per_round(self) -> int:
-        """The rows that all players send in one round."""
-        return int(senders_of(self.shares).sum()) * self.samples
+    def rank(self) -> tuple[Score, int, float]:
+        """The sort key. Of equal scores, the highest self-weight amplifies the error of a real model least."""
+        return self.score, self.samples, -self.self_weight
+
+    @property
+    def links(self) -> Links:
+        """The senders of each player."""
+        links = np.zeros(self.shares.shape, bool)
+        links[ends_of(self.shares)] = True
+        return links
+
+    def horizons(self) -> list[list[int]]:
+        """Returns the ticks at which a search should lower the distance: those of the target, and earlier ones."""
+        hop = self.pace.usual_hop
+        ticks = min(self.ticks, _MOST_TUNED_HOPS * hop)
+        firsts = dict.fromkeys(max(one, 1) for one in (ticks, ticks - math.ceil(hop / 2)))
+        # A later tick counts too, or the players could pass through the target and leave it again.
+        return [[first, first + math.ceil(hop / 2)] for first in firsts]
 
 
 def senders_of(shares: csr_array) -> Array:
@@ -64,101 +84,119 @@ def shares_of(links: Links, rows: Array) -> csr_array:
     return csr_array(weights / weights.sum(axis=1, keepdims=True))
 
 
-def tuned_shares(mixing: Mixing, candidate: Candidate, rounds: int, variance: float, *, with_own: bool) -> csr_array:
-    """Returns shares on these edges that lower the squared distance after some rounds.
-
-    `variance` is that of one row. `with_own` lets players raise their self-weights, as a large site must.
-    """
-    shares = csr_array(candidate.shares + _FIRST_OWN_SHARE * with_own * eye_array(len(mixing.offsets)))
-    shares.eliminate_zeros()
-    receivers = shares.tocoo().row
-    logs = np.log(shares.data)
-
-    def set_shares(change: Array) -> None:
-        weights = np.exp(logs + change)
-        shares.data = weights / np.bincount(receivers, weights)[receivers]
-
-    def log_loss(change: Array) -> tuple[float, Array]:
-        set_shares(change)
-        noise = variance / candidate.samples
-        # The next round counts too, or the players could pass through the target and leave it again.
-        now, then = (mixing.gradient(shares, candidate.self_weight, one, noise) for one in (rounds, rounds + 1))
-        loss = now[0] + then[0]
-        slopes = (now[1] + then[1]) / loss
-        return np.log(loss), shares.data * (slopes - np.bincount(receivers, shares.data * slopes)[receivers])
-
-    bounds = [(-_LARGEST_LOG_SHARE, _LARGEST_LOG_SHARE)] * len(logs)
-    options: Any = {"maxiter": _TUNING_STEPS}
-    set_shares(minimize(log_loss, np.zeros(len(logs)), jac=True, method="L-BFGS-B", bounds=bounds, options=options).x)
-    is_negligible = shares.data * np.diff(shares.indptr)[receivers] < _NEGLIGIBLE
-    set_shares(np.where(is_negligible, -np.inf, np.log(shares.data) - logs))
-    shares.eliminate_zeros()
-    return shares
-
-
 class Grid(NamedTuple):
-    """The settings among which a design chooses.
+    """The settings among which a design chooses, and all that is needed to rank them.
 
     Arguments:
+        rows: the number of each player's rows, `[N]`.
         variance: returns the variance of one row of a message on a graph with these shares.
+        keeps_edges: whether tuning keeps the edges whose shares become negligible.
     """
 
     mixing: Mixing
+    rows: Array
+    timing: Timing
+    goal: Goal
     variance: Callable[[csr_array], float]
     self_weights: Sequence[float] = SELF_WEIGHTS
     sizes: Sequence[int] = SIZES
+    keeps_edges: bool = False
 
-    def candidates(self, shares: csr_array, target: float) -> list[Candidate]:
-        """Returns the `front` of the settings that reach the target on a graph, or else the one that comes nearest."""
-        noise = self.variance(shares) / np.array(self.sizes)[:, None]
-        reaching = []
-        nearest = []
-        for self_weight in self.self_weights:
-            distances = self._distances(shares, self_weight, noise, target)
-            if distances.min() <= target < (limit := self.mixing.limit(shares, self_weight)):
-                distances = np.maximum(distances, limit)  # The players would only pass through the target.
-            for rounds, by_size in enumerate(held(distances)[:-HELD], 1):
-                for size in np.flatnonzero(by_size <= target)[:1]:
-                    reaching.append(Candidate(shares, self_weight, self.sizes[size], rounds, by_size[size]))
-            final = distances[-HELD:, -1].max()
-            nearest.append(Candidate(shares, self_weight, self.sizes[-1], len(distances), final))
-        return front(reaching, target) or [min(nearest, key=lambda one: one.distance)]
+    def candidates(self, shares: csr_array) -> list[Candidate]:
+        """Returns the candidate with the best self-weight for each size that is worth trying, the best first."""
+        ends = ends_of(shares)
+        paces = [(size, self.timing.pace(*ends, size)) for size in self.sizes]
+        variance = self.variance(shares)
+        limits = {one: self.mixing.limit(Edges.of(shares, one, paces[0][1].hops)) for one in self.self_weights}
+        # A high self-weight never gets there, unless the run ends while the players pass through the target.
+        enough = max(self.goal.target, 1.2 * min(limits.values())) if self.goal.moves > MOST_TICKS else math.inf
+        limits = {self_weight: limit for self_weight, limit in limits.items() if limit <= enough}
+        found: dict[int, Candidate] = {}
+        for _, alike in groupby(paces, lambda pair: (pair[1].hops.tobytes(), pair[1].moves)):
+            best = min((one.score for one in found.values()), default=None)
+            sized = dict(alike)
+            new = [one for pair in limits.items() for one in self._of_sizes(shares, *pair, sized, variance)]
+            for one in sorted(new, key=lambda one: one.rank):
+                found.setdefault(one.samples, one)
+            if best is not None and not best.missed and min(one.score for one in new) > best:
+                break  # Larger messages are only slower.
+        return sorted(found.values(), key=lambda one: one.rank)
 
-    def _distances(self, shares: csr_array, self_weight: float, noise: Array, target: float) -> Array:
-        """Returns the distance by round and size, until it has settled or the smallest size has held the target."""
-        distances: list[Array] = []
-        for bias, variance in islice(self.mixing.course(shares, self_weight), _MOST_ROUNDS):
-            distances.append(np.sqrt(bias + variance * noise).mean(axis=1))
-            recent = np.array(distances[-HELD - 1 :])
-            has_settled = np.ptp(recent[:, -1]) <= 1e-2 * recent[-1, -1]
-            if len(recent) > HELD and (has_settled or recent[:, 0].max() <= target):
+    def on_links(self, links: Links) -> list[Candidate]:
+        """Returns the candidates on a graph, with shares by rows and with tuned shares, the best first."""
+        found = self.candidates(shares_of(links, self.rows))
+        for ends in found[0].horizons():
+            found += self.candidates(self.tuned_shares(found[0], ends))
+        return sorted(found, key=lambda one: one.rank)
+
+    def tuned_shares(self, candidate: Candidate, ends: list[int]) -> csr_array:
+        """Returns shares on the edges of a candidate that lower the squared distance at the ticks `ends`.
+
+        Unless the self-weight is given, players can raise theirs, as a large site must.
+        """
+        with_own = len(self.self_weights) > 1
+        shares = csr_array(candidate.shares + _FIRST_OWN_SHARE * with_own * eye_array(len(self.rows)))
+        shares.eliminate_zeros()
+        receivers, senders = shares.tocoo().coords
+        is_own = receivers == senders
+        logs = np.log(shares.data)
+        noise = self.variance(candidate.shares) / candidate.samples
+
+        def set_shares(change: Array) -> None:
+            weights = np.exp(logs + change)
+            shares.data = weights / np.bincount(receivers, weights)[receivers]
+
+        def log_loss(change: Array) -> tuple[float, Array]:
+            set_shares(change)
+            edges = Edges.of(shares, candidate.self_weight, candidate.pace.hops)
+            loss, of_own, of_weights = self.mixing.gradient(edges, ends, noise)
+            slopes = of_own[receivers]
+            slopes[~is_own] = of_weights
+            slopes *= (1 - candidate.self_weight) / loss
+            return np.log(loss), shares.data * (slopes - np.bincount(receivers, shares.data * slopes)[receivers])
+
+        bounds = [(-_LARGEST_LOG_SHARE, _LARGEST_LOG_SHARE)] * len(logs)
+        options: Any = {"maxiter": _TUNING_STEPS}
+        best = minimize(log_loss, np.zeros(len(logs)), jac=True, method="L-BFGS-B", bounds=bounds, options=options).x
+        set_shares(best)
+        is_negligible = shares.data * np.diff(shares.indptr)[receivers] < _NEGLIGIBLE
+        set_shares(np.where(is_negligible & (is_own | (not self.keeps_edges)), -np.inf, best))
+        shares.eliminate_zeros()
+        return shares
+
+    def _of_sizes(
+        self, shares: csr_array, self_weight: float, limit: float, paces: dict[int, Pace], variance: float
+    ) -> Iterator[Candidate]:
+        """Yields the candidates of some sizes with equal hops. `limit` is the distance of their equilibrium."""
+        smallest = paces[min(paces)]
+        edges = Edges.of(shares, self_weight, smallest.hops)
+        noise = variance / np.array(list(paces))[:, None, None]
+        hop = smallest.usual_hop
+        most = min(MOST_TICKS, self._playable_ticks(smallest))
+        length = min(_FIRST_HOPS * hop, most)
+        while True:
+            bias, spread = self.mixing.course(edges, int(length))
+            by_size = np.sqrt(bias + spread * noise).mean(axis=2)
+            recent = by_size[:, -HELD * hop - 1 :]
+            has_settled = np.ptp(recent[-1]) <= 0.02 * recent[-1, -1] and recent[-1, -1] <= 1.5 * limit
+            if length == most or has_settled or recent[-1].max() <= LEVELS[-1] * self.goal.target:
                 break
-        return np.array(distances)
+            length = min(2 * length, most)
 
-    def on_links(self, links: Links, rows: Array, target: float) -> list[Candidate]:
-        """Returns the candidates on a graph, with shares by rows, and with shares that are tuned for fewer rounds."""
-        found = self.candidates(shares_of(links, rows), target)
-        fastest = found[0]
-        for rounds in {min(max(fastest.rounds - fewer, 1), 8) for fewer in (0, 1)}:
-            shares = tuned_shares(
-                self.mixing, fastest, rounds, self.variance(fastest.shares), with_own=len(self.self_weights) > 1
+        for (size, pace), distances in zip(paces.items(), by_size, strict=True):
+            if (playable := self._playable_ticks(pace)) <= length:
+                distances = distances[: int(playable) + 1]
+            else:  # The players could only be passing through the target.
+                distances[-1] = max(distances[-HELD * hop - 1 :].max(), limit)
+            ticks = np.arange(len(distances))
+            score = self.goal.score(
+                distances, pace.start + ticks * pace.tick, ticks * pace.moves * len(pace.hops) * size
             )
-            found += self.candidates(shares, target)
-        return found
+            arrival = min(self.goal.arrivals(distances), default=len(distances) - 1)
+            yield Candidate(shares, self_weight, size, pace, distances, arrival, score)
 
-
-def front(candidates: Sequence[Candidate], target: float) -> list[Candidate]:
-    """Returns the candidates that send fewer rows in a round than all faster ones, the fastest first.
-
-    On any network, the best time and the fewest bytes are among them. Within the `MARGIN`, the highest self-weight is
-    taken, because it amplifies the error of a real model least.
-    """
-
-    def order(one: Candidate) -> tuple[float, ...]:
-        return one.rounds, one.rows_per_round, max(one.distance, MARGIN * target), -one.self_weight
-
-    best: list[Candidate] = []
-    for one in sorted(candidates, key=order):
-        if not best or one.rows_per_round < best[-1].rows_per_round:
-            best.append(one)
-    return best
+    def _playable_ticks(self, pace: Pace) -> float:
+        """Returns the whole ticks within the length of the run, which may be infinite."""
+        return float(
+            np.floor(max(min(self.goal.moves / pace.moves, (self.goal.time_limit - pace.start) / pace.tick), 0))
+        )

@@ -2,9 +2,9 @@
 
 import math
 from collections.abc import Hashable, Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -86,6 +86,12 @@ class ExpectedRun:
         distances = self.distances
         record = self.record_at(Target(QUARTER * distances[0], is_pooled=False))
         return math.log(distances[record] / distances[0]) / record if record and distances[record] else None
+
+    def until(self, record: int) -> ExpectedRun:
+        """Returns the run that ends with this record."""
+        curves = ("times", "moves", "bytes", "squares", "lasting", "pooled_curve")
+        shortened: dict[str, Any] = {name: getattr(self, name)[: record + 1] for name in curves}
+        return replace(self, **shortened, since=min(self.since, record))
 
     def moves_needed(self, every: float = 1.0) -> int | None:
         """Returns the `play.moves` after which a run with this interval between records has a verdict, or None.

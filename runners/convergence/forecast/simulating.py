@@ -14,7 +14,6 @@ from ....games.families.base import Array
 from ....games.game import specs_of, step_sizes
 from ....games.messages.encoding import message_bytes
 from ....games.theory.equilibrium import ClosedForm, NoClosedFormError, row_rms
-from ....games.theory.graph_design.mixing import HELD
 from ....games.theory.prediction import game_radius
 from ....games.theory.replays.move_inputs import ReplayError
 from ....games.theory.replays.move_log import MoveLog
@@ -55,7 +54,7 @@ def expected_run(
     seed: int,
     moves: int,
     target: float | None = None,
-    enough: tuple[int, float] | None = None,
+    exact: bool = False,
 ) -> ExpectedRun:
     """Returns the expected course of a game until it is at its noise floor, and at `target` if that is above it.
 
@@ -66,8 +65,7 @@ def expected_run(
         moves: the length of the planned run. The forecast may be longer, unless the engine follows a timetable, which
             is known only for this length.
         target: a distance to the equilibrium.
-        enough: the likely moves until a distance to the pooled data, and that distance. If it is reached, the forecast
-            ends as soon as it has been held.
+        exact: whether the forecast has the length `moves` on any engine.
 
     Raises:
         NoForecastError: the theory does not cover the game, or its timing cannot be simulated.
@@ -76,17 +74,16 @@ def expected_run(
     stand_in = engine.stand_in(game)
     if stand_in is None:
         raise NoForecastError("the timing of the engine is unknown, or depends on the training of personal networks")
-    scheduler, size, events = sized_pilot(stand_in, _mean_message_bytes(game))
-    has_timetable = reference.changing or bool(events)
-    most = moves if has_timetable else max(moves, MOST_MOVES)
+    scheduler, size, events = sized_pilot(stand_in, mean_message_bytes(game))
+    is_fixed = exact or reference.changing or bool(events)
+    most = moves if is_fixed else max(moves, MOST_MOVES)
 
     clock = Clock.of(engine)
     slowest = _slowest_rate(game, engine) if linear is game else None
     log = MoveLog(len(game.specs))
     counts = []
     totals = []
-    first_replay = _FIRST_REPLAY if enough is None else enough[0] + HELD
-    next_replay = most if has_timetable else min(first_replay, most)
+    next_replay = most if is_fixed else min(_FIRST_REPLAY, most)
     observations: Any = scheduler(stub_game(game, stand_in), seed=seed, moves=most)
     with closing(observations):
         for observed in observations:
@@ -98,9 +95,7 @@ def expected_run(
             if observed.time < next_replay:
                 continue
             run = _replayed(reference, log, np.array(counts), np.array(totals), clock, events, slowest)
-            wanted = most if has_timetable else _wanted_length(run, target)
-            if enough is not None and not has_timetable and (record := run.record_at(Target(enough[1]))) is not None:
-                wanted = record + HELD
+            wanted = most if is_fixed else _wanted_length(run, target)
             if wanted <= observed.time:
                 break
             next_replay = min(wanted, most)
@@ -181,11 +176,13 @@ def _replayed(
     )
 
 
-def _mean_message_bytes(game: Game) -> float:
+def mean_message_bytes(game: Game, rows: int | None = None) -> float:
+    """Returns the mean size of a message over the edges, with this number of rows or else that of its sender."""
     edges = used_edges(game.graph)
     sizes = []
     for sender, receiver in edges[:: max(math.ceil(len(edges) / _SIZED_EDGES), 1)]:
         spec = game.specs[sender]
         weights = np.dtype(np.float64).itemsize * balanced_classes(spec)
-        sizes.append(message_bytes(game.edge_space(sender, receiver), spec.samples, spec.gossip.encoding) + weights)
+        space = game.edge_space(sender, receiver)
+        sizes.append(message_bytes(space, rows or spec.samples, spec.gossip.encoding) + weights)
     return float(np.mean(sizes)) if sizes else 0.0

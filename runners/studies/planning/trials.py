@@ -17,6 +17,7 @@ from ...experiments.engine_settings import automatic_clock, engine_uses, why_not
 from ...experiments.experiment import Experiment, ExperimentError
 from ...experiments.files.loading import experiment_of
 from ...experiments.files.overrides import given_by, override_text
+from ...experiments.sections.topology.keys import TUNED
 from ...storage.credentials import without_credentials
 from ..columns.measures.section import require_measures
 from ..columns.trial_results import FAILED, Result
@@ -178,7 +179,7 @@ def require_trial(experiment: Experiment, *, played: bool = True) -> None:
     require_play(experiment)
     for kind, given, known in (  # A study on a cluster prepares no point, so a misspelt name would fail every trial.
         ("generator", experiment.topology.generator, [*generator_names(), *ARRAY_GRAPHS]),
-        ("alpha scheme", experiment.alpha.scheme, list(SCHEMES)),
+        ("alpha scheme", experiment.alpha.scheme, [*SCHEMES, TUNED]),
         ("family", experiment.model.family, list(FAMILIES)),
     ):
         if given is not None:

@@ -107,6 +107,7 @@ PROBES = {
     "alpha.scheme": ("degree",),
     "alpha.self_weight": ("0.6",),
     "alpha.edges": (str([[j, i, int(i == j)] for j in range(4) for i in range(4) if {i, j} not in ({0, 3}, {1, 3})]),),
+    "alpha.target_pooled": ("0.01", "alpha.scheme=tuned"),
     "alpha.anchored": ("false", "alpha.self_weight=0"),
     "alpha.rule": ("trust",),
     "play.metrics": ("{rows: 'own_parts:metric'}",),

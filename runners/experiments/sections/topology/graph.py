@@ -27,7 +27,7 @@ from ..data.players import names_in
 from ..player_names import PlayerNames
 from ..section import given, require_unused
 from .graph_inputs import GRAPH_INPUTS, Specs
-from .keys import AlphaSection, TopologySection
+from .keys import TUNED, AlphaSection, TopologySection
 
 _EQUAL_IN_SOURCE = ("one-peer-exponential", "random-regular", "random-out")
 """The kinds of changing graphs whose papers give a player's own model the weight of a received one."""
@@ -207,6 +207,8 @@ def graph_with_alpha(
                     f"the edge from {j!r} to {i!r} has the weight {weight!r}, expected a number >= 0 for each; "
                     "correct the file, or set alpha.scheme=uniform to ignore weights"
                 )
+    if scheme == TUNED:  # These weights stand in until the players exist.
+        scheme = "uniform"
     if scheme == "explicit":
         require_unused("alpha.scheme explicit", section, ("self_weight",))
     return attach_alpha(
@@ -215,12 +217,14 @@ def graph_with_alpha(
 
 
 def with_chosen_self_weight(experiment: Experiment) -> Experiment:
-    """Returns an experiment in which `alpha.self_weight` replaces the weights of self-loops, even as the default.
+    """Returns an experiment in which `alpha.self_weight` replaces self-loops and tuning, even as the default.
 
     A key counts as left out if it has its default value, so that value is rewritten as a mapping.
     """
     topology, alpha = experiment.topology, experiment.alpha
     is_chosen = alpha.scheme == "explicit" or given(alpha).keys() & {"self_weight", "edges"}
+    if alpha.scheme == TUNED and not is_chosen:
+        return with_keys(experiment, "alpha", self_weight={"default": alpha.self_weight})
     if is_chosen or not (topology.file or topology.generator == "edges"):
         return experiment
     try:

@@ -10,6 +10,9 @@ from .....topology._support.plugins import check_reference
 from ..input_path import InputPath
 from ..section import ColumnRoles, Conflict, Key, NoEffect, Section, given, key, means_nothing
 
+TUNED = "tuned"
+"""The scheme whose weights are chosen for the data and the network, once the players exist."""
+
 _NOT_WITH_FILE = Conflict(lambda s, e: s.file, means_nothing("topology.file"))
 _NOT_WITH_RECURRING = Conflict(
     lambda s, e: e.changes.recurring and not _suits_recurring(s, e.changes.kind),
@@ -97,8 +100,8 @@ class AlphaSection(Section):
 
     scheme: str | None = key(
         None,
-        "The [aggregation weights](networks.md#weights), such as `uniform` or `metropolis`. The default is the "
-        "`explicit` α values if there are any, then the edge weights, and otherwise `uniform`.",
+        "The [aggregation weights](networks.md#weights), such as `uniform`, `metropolis` or `tuned`. The default is "
+        "the `explicit` α values if there are any, then the edge weights, and otherwise `uniform`.",
         _NOT_WITH_RECURRING,
         _UNUSED_BY_BASE,
         label="weighting scheme",
@@ -115,6 +118,15 @@ class AlphaSection(Section):
         "Explicit weights `[[sender, receiver, α], …]`, including self-loops.",
         _NOT_WITH_RECURRING,
         label="edge weights",
+    )
+    target_pooled: float | None = key(
+        None,
+        "The distance to the pooled data for which weights are [tuned](forecasts.md#tuned-weights) (a quarter of that "
+        "of training alone).",
+        NoEffect(lambda s, e: s.scheme != TUNED, "the weights are not tuned", "set alpha.scheme=tuned"),
+        label="target of tuning",
+        gt=0,
+        allow_inf_nan=False,
     )
     anchored: bool = key(True, "Whether real data must reach every player.", label="real data must reach all players")
     rule: str | dict[str, Any] | None = key(

@@ -7,7 +7,6 @@ from typing import Any, final
 
 import networkx as nx
 import numpy as np
-from numpy.typing import NDArray
 
 from .....games import Game
 from .....games.families.base import Array
@@ -17,6 +16,7 @@ from ...experiment import Experiment, ExperimentError
 from ..network.building import build_network
 from .graph import NETWORK_INPUTS, bare_graph, data_inputs, weighted_graph, with_site_names
 from .graph_inputs import Specs
+from .timing import timing_of
 
 _MOST_ROUNDS = 2_000
 
@@ -43,7 +43,7 @@ class _Inputs:
         self._experiment = experiment
         self._specs = specs
         self._players = list[Hashable](with_site_names(experiment, nx.empty_graph(len(specs))))
-        self._network = network = build_network(experiment, self._players)
+        network = build_network(experiment, self._players)
         name = experiment.topology.generator
         if network.routes is None:
             raise ExperimentError(f"generator {name!r} needs a physical network; set network.sites.file")
@@ -52,12 +52,13 @@ class _Inputs:
                 f"generator {name!r} needs the time of a transfer, because the bandwidth is limited; set "
                 "network.message_size, such as 5 MB"
             )
+        self._timing = timing_of(network, self._players, "neighbours")
 
     @cached_property
     def delays(self) -> Array:
         """The time to deliver a message between each pair of players, `[N, N]`, if the links are otherwise idle."""
-        alone = np.ones(len(self._players))
-        return self._delays(alone, alone)
+        players = np.arange(len(self._players))
+        return self._timing.delays(players, players[:, None], samples=0, degree=1)
 
     def time_to_error(self, graph: Any, error: float) -> tuple[float, float]:
         """Predicts how long the game on `graph` takes to reach `error`, if players wait for their neighbours.
@@ -78,10 +79,11 @@ class _Inputs:
         floor = predict(game, closed_form=closed_form).noise_floor_rms
         if floor is None:
             raise ExperimentError("no noise floor can be predicted for this game; use overlay_tree")
-        edges = nx.to_numpy_array(graph, self._players) > 0
-        delays = np.where(edges, self._delays(edges.sum(axis=1), edges.sum(axis=0)), -np.inf)
+        senders, receivers = np.nonzero(nx.to_numpy_array(graph, self._players))
+        delays = np.full((len(graph), len(graph)), -np.inf)
+        delays[senders, receivers] = self._timing.delays(receivers, senders, samples=0)
         np.fill_diagonal(delays, 0.0)
-        compute = self._network.compute.average / np.array([self._network.speed.get(p, 1.0) for p in self._players])
+        compute = self._timing.compute.mean(axis=0)
         steps, means, times = [game.specs[p].step for p in game.players], closed_form.start, np.zeros(len(compute))
         for move in range(_MOST_ROUNDS if floor < error else 0):
             if np.mean(closed_form.errors(means) ** 2) + floor**2 <= error**2:
@@ -90,29 +92,3 @@ class _Inputs:
             means = means + shares * (closed_form.best_response(means) - means)
             times = compute + (times[:, None] + delays).max(axis=0)
         return math.inf, floor
-
-    def _delays(self, out_degrees: NDArray[Any], in_degrees: NDArray[Any]) -> Array:
-        """Returns the delivery time of a message between each pair of players: the latency plus the transfer time.
-
-        A player's outgoing messages share its uplink, and its incoming messages share its downlink.
-        """
-        network, (latency, bandwidth) = self._network, self._paths
-        up, down = (
-            np.array([(one.get(p) if isinstance(one, dict) else one) or math.inf for p in self._players], np.float64)
-            for one in (network.uplink, network.downlink)
-        )
-        per_byte = np.maximum(np.maximum.outer(out_degrees / up, in_degrees / down), 1 / bandwidth)
-        return np.asarray(latency + (network.message_size or 0.0) * per_byte)
-
-    @cached_property
-    def _paths(self) -> tuple[Array, Array]:
-        """Two matrices, `[N, N]`: the mean latency and the bandwidth from each player to each other player."""
-        network, n = self._network, len(self._players)
-        assert network.routes is not None
-        latency, bandwidth = np.empty((n, n)), np.empty((n, n))
-        for pair in np.ndindex(n, n):
-            ends = (self._players[pair[0]], self._players[pair[1]])
-            link = network.links.get(ends, network.link)
-            fixed, limit = network.routes.between(*ends)
-            latency[pair], bandwidth[pair] = fixed + link.latency.average, min(limit, link.bandwidth or math.inf)
-        return latency, bandwidth

@@ -1,0 +1,233 @@
+"""Searches the graphs on which players reach their pooled data soonest, for their data and their network together."""
+
+import math
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import final
+
+import numpy as np
+
+from ....topology._support.values.arrays import Mask
+from ...families.base import Array
+from .candidates import Candidate, Grid, shares_of
+from .links import Links, assigned_links, one_way, usual_links
+from .swaps import Swapping
+from .timing import in_ticks
+
+DEGREES = (1, 2, 3, 4, 6, 8, 12, 16)
+"""The numbers of neighbours that are tried, up to any limit."""
+
+_MOST_THOROUGH = 300
+"""The largest number of players for which all degrees, all `_FAST_SHARES` and the complete graph are tried."""
+
+_FAST_SHARES = (1.0, 0.9, 0.75, 0.6, 0.45, 0.3, 0.2, 0.12, 0.06, 0.03)
+"""The shares of the fastest edges to which the first graphs are restricted."""
+
+_FEW_FAST_SHARES = (1.0, 0.5, 0.2, 0.06)
+
+_REFINED_PLAYERS = 400
+"""The number of first graphs that are refined, times the number of players, but from 1 to 6."""
+
+_SWAP_STEPS = 100
+
+_SCREENED_SELF_WEIGHT = 0.05
+
+_MOST_BEHIND = 1.6
+"""The factor by which the cost of a first graph may exceed that of the best one if it is to be refined."""
+
+_TIGHTENING = 0.92
+"""The factor by which the time of the slowest edge is lowered in one step."""
+
+_MOST_REPEATS = 6
+
+_MOST_LACKING = 0.01
+"""The share of the pooled rows, averaged over the players, whose classes may fail to reach them."""
+
+
+@dataclass(frozen=True, eq=False)
+class _Start:
+    """A first graph with its best settings, and the edges and the degree with which it was built."""
+
+    candidate: Candidate
+    allowed: Links
+    degree: int
+
+
+@final
+class Search:
+    """The search for a design.
+
+    A round lasts as long as its slowest edge, so a price for each edge's latency would buy little. Instead, senders are
+    assigned among the edges that are faster than each of several bounds. The best of these graphs are refined by
+    `Swapping`, in asynchronous play with the hop of each edge, and their weights are tuned.
+
+    Arguments:
+        allowed: the edges that may be used.
+        limit: the largest number of senders of a player, and of its receivers, or None.
+        class_shares: the shares of the classes among each player's rows, `[N, K]`. K is 0 without classes.
+    """
+
+    def __init__(self, grid: Grid, allowed: Links, limit: int | None, class_shares: Array) -> None:
+        self._grid = grid
+        self._allowed = allowed
+        self._has_class = class_shares > 0
+        self._pooled_shares = np.average(class_shares, axis=0, weights=grid.rows)
+        self._can_have = _spread(self._has_class, allowed)
+        self._count = len(allowed)
+        self._widest = _degree_of(allowed)
+        self._limit = min(limit or self._widest, self._widest)
+        self._is_complete = allowed.sum() == self._count * (self._count - 1)
+        self._offsets = grid.mixing.offsets * (grid.rows / grid.rows.mean())[:, None]  # Senders count by their rows.
+        self._screening = grid if len(grid.self_weights) == 1 else grid._replace(self_weights=[_SCREENED_SELF_WEIGHT])
+
+    def candidates(self) -> list[Candidate]:
+        """Returns the candidates of all graphs that were tried, the best first.
+
+        A graph is left out if it is faster at the expense of some sites, as long as another one remains.
+        """
+        found = [one for start in self._promising(list(self._starts())) for one in self._refined(start)]
+        if self._count <= _MOST_THOROUGH:
+            best = self._fair(found)[0]
+            found += self._hastened(best) if self._grid.timing.mode == "asynchronous" else self._tightened(best)
+        for links in self._plain_graphs():
+            found += self._grid.on_links(links)
+        return self._fair(found)
+
+    def _starts(self) -> Iterator[_Start]:
+        is_thorough = self._count <= _MOST_THOROUGH
+        degrees = sorted({min(degree, self._limit) for degree in DEGREES}, reverse=True)
+        samples = self._grid.sizes[0]
+        for degree in degrees if is_thorough else degrees[:1]:
+            times = self._hop_times(samples, degree)
+            nearest = times <= times.min(axis=1, keepdims=True)
+            shares = _FAST_SHARES if is_thorough else _FEW_FAST_SHARES
+            bounds = np.quantile(times[self._allowed], shares, method="lower")
+            if self._grid.timing.mode != "asynchronous":  # A round waits for the most remote player anyway.
+                bounds = np.maximum(bounds, times[self._allowed & nearest].max())
+            for bound in np.unique(bounds)[::-1]:
+                fast = self._allowed & ((times <= bound) | nearest)
+                graphs = [assigned_links(self._offsets, degree, fast, sweeps=2 if is_thorough else 1)]
+                if degree == 1 and not self._is_complete:
+                    graphs.append(assigned_links(self._offsets, degree, one_way(fast)))
+                if self._limit == self._widest and degree == degrees[0] and is_thorough:
+                    graphs.append(fast)
+                for links in graphs:
+                    width = max(degree, _degree_of(links))
+                    yield _Start(self._screening.candidates(shares_of(links, self._grid.rows))[0], fast, width)
+
+    def _hop_times(self, samples: int, degree: int) -> Array:
+        """Returns the `Timing.hop_times` of all pairs of players, which are infinite if the edge is not allowed."""
+        players = np.arange(self._count)
+        times = self._grid.timing.hop_times(players[:, None], players, samples, degree)
+        return np.where(self._allowed, times, np.inf)
+
+    def _promising(self, starts: list[_Start]) -> list[_Start]:
+        """Returns the first graphs that are worth refining."""
+        is_timed = self._grid.timing.mode == "asynchronous" and starts[0].candidate.pace.usual_hop > 1
+        count = max(min(_REFINED_PLAYERS // self._count, 2 if is_timed else 6), 1)
+        fair = [one for one in starts if self._is_fair(one.candidate)] or starts
+        reaching = sorted((one for one in fair if one.candidate.score.reaches), key=self._estimated_cost)
+        near = [
+            one for one in reaching if self._estimated_cost(one) <= _MOST_BEHIND * self._estimated_cost(reaching[0])
+        ]
+        # Swaps and weights may bring the others to the target. They are worth it if their ticks are shorter.
+        tick = near[0].candidate.pace.tick if near else math.inf
+        others = [one for one in starts if one not in reaching and one.candidate.pace.tick < tick]
+        others.sort(key=lambda one: one.candidate.distances[-1])
+        return [*near[:count], *others[: count // 3 if near else count]]
+
+    def _estimated_cost(self, start: _Start) -> float:
+        """Returns the cost of reaching the target. Fractions of a tick count, because refining gains some."""
+        candidate = start.candidate
+        goal = self._grid.goal
+        ticks = float(candidate.ticks)
+        if candidate.ticks:
+            before, after = candidate.distances[candidate.ticks - 1 : candidate.ticks + 1]
+            ticks -= (goal.target - after) / (before - after)
+        pace = candidate.pace
+        if goal.objective == "bytes":
+            return ticks * pace.moves * len(pace.hops) * candidate.samples
+        return pace.start + ticks * pace.tick
+
+    def _refined(self, start: _Start) -> list[Candidate]:
+        candidate = start.candidate
+        if not 1 < start.degree <= DEGREES[-1]:
+            return self._grid.on_links(candidate.links)
+        allowed = self._allowed if self._grid.timing.mode == "asynchronous" else start.allowed
+        horizons = candidate.horizons()
+        found = [] if self._count > _MOST_THOROUGH else self._grid.candidates(candidate.shares)
+        for ends in horizons[-1:] if self._count > _MOST_THOROUGH or candidate.pace.usual_hop > 1 else horizons:
+            found += self._grid.on_links(self._swapped(candidate, candidate.links, allowed, start.degree, ends))
+        return found
+
+    def _hastened(self, best: Candidate) -> list[Candidate]:
+        """Swaps edges for an earlier tick again and again, as long as that helps."""
+        degree = _degree_of(best.links)
+        found: list[Candidate] = []
+        for _ in range(_MOST_REPEATS if 1 < degree <= DEGREES[-1] else 0):
+            ends = [max(tick - 1, 1) for tick in best.horizons()[0]]
+            new = self._grid.on_links(self._swapped(best, best.links, self._allowed, degree, ends))
+            found += new
+            if new[0].score[:2] >= best.score[:2]:
+                break
+            best = new[0]
+        return found
+
+    def _swapped(self, like: Candidate, links: Links, allowed: Links, degree: int, ends: list[int]) -> Links:
+        grid = self._grid
+        hops = np.ones(allowed.shape, np.int64)
+        if grid.timing.mode == "asynchronous":
+            hops = in_ticks(self._hop_times(like.samples, degree), like.pace.tick)
+        if like.pace.usual_hop == 1:  # Later rounds mix further.
+            ends = ends[:1]
+        return Swapping(grid.mixing.offsets, grid.rows, allowed, hops, degree, ends).improved(links, _SWAP_STEPS)
+
+    def _tightened(self, best: Candidate) -> list[Candidate]:
+        """Replaces the slowest edges again and again, as long as the graph needs no further round."""
+        links = best.links
+        if not 1 < (degree := _degree_of(links)) <= DEGREES[-1]:
+            return []
+        times = self._hop_times(best.samples, degree)
+        least = times.min(axis=1)[self._allowed.any(axis=1)].max()
+        found: list[Candidate] = []
+        for _ in range(_MOST_REPEATS):
+            if (slowest := times[links].max()) <= least:
+                break
+            fast = times <= max(_TIGHTENING * slowest, least)
+            links = self._swapped(best, links & fast, fast, degree, best.horizons()[0])
+            new = self._grid.on_links(links)
+            found += new
+            if new[0].ticks > best.ticks:
+                break
+        return found
+
+    def _plain_graphs(self) -> Iterator[Links]:
+        """Yields the graphs that ignore the data and the network."""
+        if self._limit == self._widest and not self._is_complete:
+            yield self._allowed
+        if self._is_complete and self._count <= _MOST_THOROUGH:
+            yield from usual_links(self._count, min(self._limit, DEGREES[-1]))
+
+    def _fair(self, candidates: list[Candidate]) -> list[Candidate]:
+        """Sorts the candidates, and keeps only the fair ones if there are any."""
+        graphs = {id(one.shares): one for one in candidates}
+        fair = {key for key, one in graphs.items() if self._is_fair(one)}
+        return sorted((one for one in candidates if not fair or id(one.shares) in fair), key=lambda one: one.rank)
+
+    def _is_fair(self, candidate: Candidate) -> bool:
+        """Returns whether each site has a sender and gets nearly all classes, as far as the allowed edges permit."""
+        links = candidate.links
+        lacking = (self._can_have & ~_spread(self._has_class, links)) @ self._pooled_shares
+        return bool(links.any(axis=1)[self._allowed.any(axis=1)].all() and lacking.mean() <= _MOST_LACKING)
+
+
+def _degree_of(links: Links) -> int:
+    return int(max(links.sum(axis=0).max(), links.sum(axis=1).max()))
+
+
+def _spread(has: Mask, links: Links) -> Mask:
+    """Returns which classes reach each player along the links, given those that it has, `[N, K]`."""
+    matrix = shares_of(links, np.ones(len(links)))
+    while (more := has | (matrix @ has.astype(np.float64) > 0)).sum() > has.sum():
+        has = more
+    return has

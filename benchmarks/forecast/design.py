@@ -1,15 +1,13 @@
 """Compares the graphs that `design` proposes with tuned baselines of at most four neighbours.
 
     python -m benchmarks.forecast.design [--data letters fashion schools alike] [--seeds 0 1 2] [--play]
-        [--network]
 
 Each site has 160 rows of Letter Recognition or of Fashion-MNIST, in two shards of the rows sorted by class. With
 `alike`, the letters are dealt at random. `schools` has 65 real sites.
 The target is 15 % of the distance to the pooled data that sites have alone.
 The baselines are random regular graphs, directed exponential graphs, and D-Cliques of four that form a ring. Each gets
-the search over edge weights, self-weights and message sizes that a design has. With `--network`, messages take
-0.2 moves on average, and each site sends 200 kB in the time of a move. With `--play`, the proposal and the best random
-regular graph are played with the default models.
+the search over edge weights, self-weights and message sizes that a design has. With `--play`, the proposal and the
+best random regular graph are played with the default models.
 """
 
 import argparse
@@ -24,15 +22,13 @@ import numpy as np
 import pandas as pd
 
 import nashgossip as ng
-from nashgossip.games.theory.equilibrium import ClosedForm
+from nashgossip.games.theory.graph_design.goal import Goal
 from nashgossip.games.theory.graph_design.links import usual_links
 from nashgossip.runners.convergence.forecast.expected_run import Target
-from nashgossip.runners.experiments.forecasting import linear_game_of
-from nashgossip.runners.forecasts import designing
+from nashgossip.runners.experiments.tuned_weights import Tuner
 from nashgossip.topology import d_cliques
 
 ROWS, NEIGHBOURS, SHARE, MOST_MOVES = 160, 4, 0.15, 10
-NETWORK = {"play.runner": "virtual", "network.latency.mean": 0.2, "network.uplink": 200_000}
 ROLES = {"label": "label", "player": "site", "progress": False}
 
 
@@ -72,25 +68,25 @@ def baselines(game: Any, seed: int) -> Iterator[tuple[str, Any]]:
     yield "D-Cliques", links
 
 
-def compare(data: str, sites: int, seed: int, *, plays: bool, has_network: bool) -> None:
+def compare(data: str, sites: int, seed: int, *, plays: bool) -> None:
     """Prints a line for each family of graphs."""
     rows = divided(data, sites, seed)
-    settings = {"seed": seed} | (NETWORK if has_network else {"play.runner": "rounds"})
-    ready = ng.start(rows, **ROLES, graph="ring", settings=settings)._ready
-    means = ClosedForm.of(linear_game_of(ready.experiment, ready.game, None)).anchors
-    grid = designing._grid(ready, means, designing.Wish())
+    settings = {"seed": seed, "play.runner": "rounds"}
+    tuner = tuner_of(rows, settings)
+    grid = tuner.grid(None, keeps_samples=False)
     target = SHARE * grid.mixing.first
 
-    sizes = np.array([spec.rows for spec in ready.game.specs.values()], float)
-    found: dict[str, list[Any]] = {}
-    for name, links in baselines(ready.game, seed):
-        found.setdefault(name, []).extend(grid.on_links(links, sizes, target))
-    results = {}
-    for name, candidates in found.items():
-        reaching = designing.front([one for one in candidates if one.distance <= target], target)
-        cheapest = sorted(reaching, key=lambda one: one.rounds * one.rows_per_round)
-        forecasts = [designing._forecast(ready, means, one, target) for one in (*reaching[:2], *cheapest[:2])]
-        results[name] = [least([one.run for one in forecasts], target, key) for key in ("times", "bytes")]
+    results: dict[str, list[float]] = {}
+    fastest = {}
+    for objective, key in (("time", "times"), ("bytes", "bytes")):
+        goal = Goal(target, objective)
+        found: dict[str, list[Any]] = {}
+        for name, links in baselines(tuner.game, seed):
+            found.setdefault(name, []).extend(grid._replace(goal=goal).on_links(links))
+        for name, candidates in found.items():
+            best = tuner.best(sorted(candidates, key=lambda one: one.rank), goal, resizes=True)
+            fastest.setdefault(name, best)
+            results.setdefault(name, []).append(cost(best.run, target, key))
 
     began = time.process_time()
     designs = [
@@ -99,24 +95,30 @@ def compare(data: str, sites: int, seed: int, *, plays: bool, has_network: bool)
     ]
     seconds = (time.process_time() - began) / 2
     runs = [one.forecast.settings[0].runs[0] for one in designs]
-    results["proposed"] = [least(runs[:1], target, "times"), least(runs[1:], target, "bytes")]
+    results["proposed"] = [cost(runs[0], target, "times"), cost(runs[1], target, "bytes")]
 
     played = {}
     if plays:  # The baseline gets at least the message size of the proposal.
         proposed = designs[0]
         played["proposed"] = rounds_in_play(rows, proposed.graph, proposed.settings, target)
-        best = designing.front([one for one in found["random regular"] if one.distance <= target], target)[0]
-        samples = max(best.samples, proposed.settings["play.samples"])
-        graph = designing._graph_of(best.shares, best.self_weight, ready.game.players)
+        best = fastest["random regular"]
+        samples = max(best.candidate.samples, proposed.settings["play.samples"])
+        graph = best.game.graph
         played["random regular"] = rounds_in_play(rows, graph, proposed.settings | {"play.samples": samples}, target)
     for name, (rounds, size) in results.items():
         print(f"{data},{name},{seed},{rounds:g},{size / 1e6:.2f},{played.get(name, 'nan')},{seconds:.1f}", flush=True)
 
 
-def least(runs: list[Any], target: float, key: str) -> float:
-    """Returns the least time or bytes in which one of the forecasts reaches the target."""
-    records = [(run, run.record_at(Target(target))) for run in runs]
-    return min((getattr(run, key)[record] for run, record in records if record is not None), default=np.inf)
+def tuner_of(rows: Any, settings: dict[str, Any]) -> Tuner:
+    """Returns the object with which a design tunes and forecasts graphs."""
+    ready = ng.start(rows, **ROLES, graph="ring", settings=settings)._ready
+    return Tuner(ready.experiment, ready.game, ready.engine, None, keeps_self_weight=False)
+
+
+def cost(run: Any, target: float, key: str) -> float:
+    """Returns the time or the bytes in which a forecast reaches the target."""
+    record = run.record_at(Target(target))
+    return np.inf if record is None else getattr(run, key)[record]
 
 
 def rounds_in_play(rows: Any, graph: Any, settings: dict[str, Any], target: float) -> float:
@@ -133,10 +135,9 @@ if __name__ == "__main__":
     parser.add_argument("--sites", type=int, default=100)
     parser.add_argument("--seeds", type=int, nargs="+", default=[0, 1, 2])
     parser.add_argument("--play", action="store_true")
-    parser.add_argument("--network", action="store_true")
     options = parser.parse_args()
     print("data,graph,seed,rounds,megabytes,played_rounds,design_seconds")
     for source in options.data:
         for one in options.seeds:
             plays = options.play and source in ("letters", "fashion")
-            compare(source, options.sites, one, plays=plays, has_network=options.network)
+            compare(source, options.sites, one, plays=plays)

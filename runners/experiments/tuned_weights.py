@@ -37,7 +37,7 @@ from .sections.section import given
 from .sections.topology.timing import timing_of
 
 _FORECAST_PLAYERS = 800
-"""The number of candidates that are forecast, times the number of players, but from 2 to 12."""
+"""The number of candidates that are forecast, times the number of players, but from 1 to 12."""
 
 _UNSUPPORTED: tuple[tuple[Callable[[PlayerSpec], Any], str, str], ...] = (
     (lambda spec: not spec.rows, "a player without training rows", "give it rows, or remove it from the graph"),
@@ -152,7 +152,7 @@ class Tuner:
         larger = [one for one in candidates if one.shares is first.shares and one.samples > first.samples]
         others = list(by_graph.values())[1:]
         shortlist = [first, *others[:2], *larger[:9:3], *others[2:]]
-        count = min(max(_FORECAST_PLAYERS // len(self._rows), 2), 12)
+        count = min(max(_FORECAST_PLAYERS // len(self._rows), 1), 12)
         played = [self.forecast(one, goal, resizes=resizes) for one in shortlist[:count]]
         return min(played, key=lambda one: one.score)
 

@@ -14,7 +14,7 @@ from ...games import Game
 from ...games.families.base import Array
 from ...games.game import ROWS_OF, specs_of
 from ...games.theory.equilibrium import NoClosedFormError
-from ...games.theory.graph_design.candidates import Grid, senders_of, shares_of
+from ...games.theory.graph_design.candidates import Candidate, Grid, senders_of, shares_of
 from ...games.theory.graph_design.goal import Goal, Objective
 from ...games.theory.graph_design.links import Links, random_links
 from ...games.theory.graph_design.search import Search
@@ -30,7 +30,7 @@ from ..experiments.sections.section import given as given_in
 from ..experiments.sections.topology.keys import AlphaSection
 from ..experiments.tuned_weights import Played, Tuner, require_tunable
 from .forecasting import setting_forecast
-from .result import Forecast, SettingForecast
+from .result import Forecast
 
 _MOST_NAMED = 5
 
@@ -96,7 +96,7 @@ def design_experiment(experiment: Experiment, wish: Wish) -> Design:
         allowed = _allowed_links(tuner.game, wish)
         search = Search(grid, allowed, wish.max_neighbours, _class_shares(tuner.game))
         best = tuner.best(search.candidates(), grid.goal, resizes=True)
-        lead = _lead(ready, tuner, grid, allowed, best)
+        lead = _lead(tuner, grid, allowed, best)
     except (NoForecastError, NoClosedFormError) as error:
         raise ExperimentError(f"no graph can be designed, because {error}") from None
 
@@ -115,7 +115,8 @@ def design_experiment(experiment: Experiment, wish: Wish) -> Design:
     if math.isfinite(grid.goal.time_limit) and best.run.record_at(Target(grid.goal.target)) is None:
         settings["play.moves"] += 1  # The time limit ends the run.
     summary = " ".join(filter(None, [_summary(best, graph, wish), lead]))
-    return Design(graph, settings, Forecast((), [_forecast_of(ready, best, grid.goal)]), summary)
+    forecast = setting_forecast(replace(ready, game=best.game), best.run, Target(grid.goal.target), {})
+    return Design(graph, settings, Forecast((), [replace(forecast, rows=best.candidate.samples)]), summary)
 
 
 def _require_valid(wish: Wish) -> None:
@@ -167,11 +168,6 @@ def _edge_settings(experiment: Experiment, best: Played) -> list[dict[str, Any]]
     return [edge.model_dump(mode="json", include={"sender", "listener", *given_in(edge)}) for edge in kept]
 
 
-def _forecast_of(ready: Prepared, played: Played, goal: Goal) -> SettingForecast:
-    forecast = setting_forecast(replace(ready, game=played.game), played.run, Target(goal.target), {})
-    return replace(forecast, rows=played.candidate.samples)
-
-
 def _summary(best: Played, graph: DiGraph, wish: Wish) -> str:
     candidate = best.candidate
     own = candidate.self_weight + (1 - candidate.self_weight) * candidate.shares.diagonal()
@@ -189,35 +185,42 @@ def _summary(best: Played, graph: DiGraph, wish: Wish) -> str:
     return text
 
 
-def _lead(ready: Prepared, tuner: Tuner, grid: Grid, allowed: Links, best: Played) -> str:
-    """Returns a sentence that divides the lead of a design over a plain graph between its weights and its edges."""
-    column = f"{grid.goal.objective}_to_target"
-    own = _forecast_of(ready, best, grid.goal).figures[column]
-    if own is None:
+def _lead(tuner: Tuner, grid: Grid, allowed: Links, best: Played) -> str:
+    """Returns sentences that divide the lead of a design over a plain graph between its weights and its edges."""
+    if not best.score.reaches:
         return ""
     links = random_links(int(senders_of(best.candidate.shares).max()), allowed)
     self_weight = grid.self_weights[0] if len(grid.self_weights) == 1 else AlphaSection().self_weight
-    equal = grid._replace(self_weights=[self_weight]).candidates(shares_of(links, np.ones(len(links))))
-    costs = []
-    texts = []
-    for candidate in (equal[0], grid.on_links(links)[0]):
-        forecast = None
-        if candidate.score.reaches:
-            forecast = _forecast_of(ready, tuner.forecast(candidate, grid.goal, resizes=True), grid.goal)
-        costs.append(None if forecast is None else forecast.figures[column])
-        if forecast is None or costs[-1] is None:
-            texts.append("misses the target")
-        else:
-            texts.append(f"needs {forecast.time_text() if grid.goal.objective == 'time' else forecast.bytes_text()}")
+    untuned = grid._replace(self_weights=[self_weight]).candidates(shares_of(links, np.ones(len(links))))
+    equal, tuned = (_relative_cost(tuner, grid, one[0], best) for one in (untuned, grid.on_links(links)))
+
+    def needs(cost: float | None) -> str:
+        return "misses the target" if cost is None else f"needs {cost:.1f} times the {grid.goal.objective}"
+
     text = (
-        f"A graph of this degree that ignores the data and the network {texts[0]} with equal weights and a self-weight "
-        f"of {self_weight:g}, and {texts[1]} with tuned weights."
+        f"A graph of this degree that ignores the data and the network {needs(equal)} with equal weights and a "
+        f"self-weight of {self_weight:g}, and {needs(tuned)} with tuned weights."
     )
-    if costs[1] is None:
+    if tuned is None:
         return text
-    if own >= costs[1]:
-        return f"{text} The chosen edges thus save nothing."
-    return f"{text} The chosen edges thus save {100 * (1 - own / costs[1]):.0f} %."
+    saving = f"{100 * (1 - 1 / tuned):.0f} %" if tuned > 1 else "nothing"
+    return f"{text} The chosen edges thus save {saving}."
+
+
+def _relative_cost(tuner: Tuner, grid: Grid, candidate: Candidate, best: Played) -> float | None:
+    """Returns the cost of a candidate over that of the best one, or None if it misses the target."""
+    goal = grid.goal
+    if not candidate.score.reaches:
+        return None
+    if not grid.is_thorough:  # A forecast would take longer than the search.
+        own, least = (one.cost_at(one.ticks, goal.objective) for one in (candidate, best.candidate))
+        return own / least
+    costs = []
+    for run in (tuner.forecast(candidate, goal, resizes=True).run, best.run):
+        if not (arrivals := goal.arrivals(run.pooled_curve)):
+            return None
+        costs.append(float((run.times if goal.objective == "time" else run.bytes)[arrivals[0]]))
+    return costs[0] / costs[1] if costs[1] else 1.0
 
 
 def follows_graph(key: str) -> bool:

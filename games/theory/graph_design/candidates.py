@@ -10,7 +10,7 @@ from scipy.optimize import minimize
 from scipy.sparse import csr_array, eye_array
 
 from ...families.base import Array
-from .goal import LEVELS, Goal, Score
+from .goal import LEVELS, Goal, Objective, Score
 from .links import Links
 from .mixing import HELD, Edges, Mixing, ends_of
 from .timing import MOST_TICKS, Pace, Timing
@@ -21,7 +21,9 @@ SELF_WEIGHTS = (0.5, 0.4, 0.3, 0.25, 0.2, 0.15, 0.1, 0.05, 0.02)
 SIZES = (100, 150, 200, 300, 500, 700, 1000, 1500, 2000, 3000, 5000, 7000, 10_000, 20_000)
 """The rows of a message that are tried."""
 
-_FIRST_HOPS = 6
+_MOST_THOROUGH = 300
+
+_FIRST_HOPS = 5
 """The hops for which a graph is followed at first. They are doubled while its distance changes."""
 
 _MOST_TUNED_HOPS = 8
@@ -56,6 +58,13 @@ class Candidate(NamedTuple):
     def rank(self) -> tuple[Score, int, float]:
         """The sort key. Of equal scores, the highest self-weight amplifies the error of a real model least."""
         return self.score, self.samples, -self.self_weight
+
+    def cost_at(self, ticks: float, objective: Objective) -> float:
+        """Returns the time of some ticks, or the rows that are sent in them."""
+        pace = self.pace
+        if objective == "bytes":
+            return ticks * pace.moves * len(pace.hops) * self.samples
+        return pace.start + ticks * pace.tick
 
     @property
     def links(self) -> Links:
@@ -102,12 +111,17 @@ class Grid(NamedTuple):
     sizes: Sequence[int] = SIZES
     keeps_edges: bool = False
 
+    @property
+    def is_thorough(self) -> bool:
+        """Whether the players are so few that all variants of the search are affordable."""
+        return len(self.rows) <= _MOST_THOROUGH
+
     def candidates(self, shares: csr_array) -> list[Candidate]:
         """Returns the candidate with the best self-weight for each size that is worth trying, the best first."""
         ends = ends_of(shares)
-        paces = [(size, self.timing.pace(*ends, size)) for size in self.sizes]
+        paces = ((size, self.timing.pace(*ends, size)) for size in self.sizes)
         variance = self.variance(shares)
-        limits = {one: self.mixing.limit(Edges.of(shares, one, paces[0][1].hops)) for one in self.self_weights}
+        limits = {one: self.mixing.limit(Edges.of(shares, one, np.ones_like(ends[0]))) for one in self.self_weights}
         # A high self-weight never gets there, unless the run ends while the players pass through the target.
         enough = max(self.goal.target, 1.2 * min(limits.values())) if self.goal.moves > MOST_TICKS else math.inf
         limits = {self_weight: limit for self_weight, limit in limits.items() if limit <= enough}
@@ -118,14 +132,16 @@ class Grid(NamedTuple):
             new = [one for pair in limits.items() for one in self._of_sizes(shares, *pair, sized, variance)]
             for one in sorted(new, key=lambda one: one.rank):
                 found.setdefault(one.samples, one)
-            if best is not None and not best.missed and min(one.score for one in new) > best:
+            latest = min(one.score for one in new)
+            if not latest.missed and (not self.is_thorough or (best is not None and latest > best)):
                 break  # Larger messages are only slower.
         return sorted(found.values(), key=lambda one: one.rank)
 
     def on_links(self, links: Links) -> list[Candidate]:
         """Returns the candidates on a graph, with shares by rows and with tuned shares, the best first."""
         found = self.candidates(shares_of(links, self.rows))
-        for ends in found[0].horizons():
+        horizons = found[0].horizons()
+        for ends in horizons if self.is_thorough else horizons[-1:]:
             found += self.candidates(self.tuned_shares(found[0], ends))
         return sorted(found, key=lambda one: one.rank)
 

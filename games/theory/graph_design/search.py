@@ -17,13 +17,11 @@ from .timing import in_ticks
 DEGREES = (1, 2, 3, 4, 6, 8, 12, 16)
 """The numbers of neighbours that are tried, up to any limit."""
 
-_MOST_THOROUGH = 300
-"""The largest number of players for which all degrees, all `_FAST_SHARES` and the complete graph are tried."""
-
 _FAST_SHARES = (1.0, 0.9, 0.75, 0.6, 0.45, 0.3, 0.2, 0.12, 0.06, 0.03)
 """The shares of the fastest edges to which the first graphs are restricted."""
 
 _FEW_FAST_SHARES = (1.0, 0.5, 0.2, 0.06)
+"""The same for a search that is not thorough."""
 
 _REFINED_PLAYERS = 400
 """The number of first graphs that are refined, times the number of players, but from 1 to 6."""
@@ -39,6 +37,7 @@ _TIGHTENING = 0.92
 """The factor by which the time of the slowest edge is lowered in one step."""
 
 _MOST_REPEATS = 6
+"""How often the best graph is searched again, with faster edges or for an earlier tick."""
 
 _MOST_LACKING = 0.01
 """The share of the pooled rows, averaged over the players, whose classes may fail to reach them."""
@@ -86,7 +85,7 @@ class Search:
         A graph is left out if it is faster at the expense of some sites, as long as another one remains.
         """
         found = [one for start in self._promising(list(self._starts())) for one in self._refined(start)]
-        if self._count <= _MOST_THOROUGH:
+        if self._grid.is_thorough:
             best = self._fair(found)[0]
             found += self._hastened(best) if self._grid.timing.mode == "asynchronous" else self._tightened(best)
         for links in self._plain_graphs():
@@ -94,7 +93,7 @@ class Search:
         return self._fair(found)
 
     def _starts(self) -> Iterator[_Start]:
-        is_thorough = self._count <= _MOST_THOROUGH
+        is_thorough = self._grid.is_thorough
         degrees = sorted({min(degree, self._limit) for degree in DEGREES}, reverse=True)
         samples = self._grid.sizes[0]
         for degree in degrees if is_thorough else degrees[:1]:
@@ -144,10 +143,7 @@ class Search:
         if candidate.ticks:
             before, after = candidate.distances[candidate.ticks - 1 : candidate.ticks + 1]
             ticks -= (goal.target - after) / (before - after)
-        pace = candidate.pace
-        if goal.objective == "bytes":
-            return ticks * pace.moves * len(pace.hops) * candidate.samples
-        return pace.start + ticks * pace.tick
+        return candidate.cost_at(ticks, goal.objective)
 
     def _refined(self, start: _Start) -> list[Candidate]:
         candidate = start.candidate
@@ -155,8 +151,8 @@ class Search:
             return self._grid.on_links(candidate.links)
         allowed = self._allowed if self._grid.timing.mode == "asynchronous" else start.allowed
         horizons = candidate.horizons()
-        found = [] if self._count > _MOST_THOROUGH else self._grid.candidates(candidate.shares)
-        for ends in horizons[-1:] if self._count > _MOST_THOROUGH or candidate.pace.usual_hop > 1 else horizons:
+        found = self._grid.candidates(candidate.shares) if self._grid.is_thorough else []
+        for ends in horizons if self._grid.is_thorough and candidate.pace.usual_hop == 1 else horizons[-1:]:
             found += self._grid.on_links(self._swapped(candidate, candidate.links, allowed, start.degree, ends))
         return found
 
@@ -205,7 +201,7 @@ class Search:
         """Yields the graphs that ignore the data and the network."""
         if self._limit == self._widest and not self._is_complete:
             yield self._allowed
-        if self._is_complete and self._count <= _MOST_THOROUGH:
+        if self._is_complete and self._grid.is_thorough:
             yield from usual_links(self._count, min(self._limit, DEGREES[-1]))
 
     def _fair(self, candidates: list[Candidate]) -> list[Candidate]:

@@ -24,7 +24,7 @@ value by default, parentheses give what applies instead.
 
 _CHAPTERS = {
     "General": ("name description cares_about seed after_play variants chosen", ""),
-    "Graph and weights": ("topology alpha", ""),
+    "Graph and weights": ("topology player_order alpha", ""),
     "Data": ("data", "See [data formats](formats.md) for details."),
     "Model": ("model", ""),
     "Communication": (

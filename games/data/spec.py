@@ -140,6 +140,7 @@ class Partitioning:
             `ALL_FEATURES`. With None, it is chosen among the row keys of each source.
         plain_split: whether `group` alone keeps rows together, and all test rows and held-out rows are scored.
         ordered_sites: whether the players 0, 1, … get their owners in order, and not by their numbers.
+        sorts_owners: whether owners draw their held-out rows in sorted order, and not in that of their players.
         given: the fields that the user has set, although a source with owners or published parts may not use them.
     """
 
@@ -152,6 +153,7 @@ class Partitioning:
     group: str | None = None
     plain_split: bool = False
     ordered_sites: bool = False
+    sorts_owners: bool = False
     given: tuple[str, ...] = ()
 
 

@@ -6,13 +6,11 @@ from pathlib import Path
 from typing import Any
 
 from ...topology import trusted, write_graph
-from ...topology.formats.assembly import keeps_order
 from ...topology.graph import used_edges
 from ..experiments.drafting.file_kinds import names_data
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
 from ..experiments.files.overrides import is_among, override_text, setting_key, with_settings
 from ..experiments.files.overwriting import replacing_own
-from ..experiments.sections.topology.graph import topology_graph
 from ..forecasts.designing import design_experiment, wish_of
 from .terminal import Terminal
 from .topology import experiment_in, file_setting, require_experiment
@@ -35,11 +33,6 @@ def optimise_topology(
         wish = wish_of(given, is_restricted=names_graph or not names_data(source), **options)
         with replacing_own("graph", [file], inputs=inputs_of(experiment).paths):
             design = design_experiment(experiment, wish)
-            if list(design.graph) == list(topology_graph(experiment)) and not keeps_order(list(design.graph)):
-                raise ExperimentError(
-                    "the players are numbered out of order, but a graph file is read in ascending order, which would "
-                    "give them other rows; list them in ascending order, or give them names"
-                )
             write_graph(design.graph, file)
     named = list(map(setting_key, settings))
     chosen = {

@@ -48,6 +48,11 @@ class Experiment(Section):
     )
     seed: int = key(0, "The seed of the data, the split and all random streams.", label="seed", ge=0)
     topology: TopologySection
+    player_order: Literal["sorted", "listed"] | None = key(
+        None,
+        "The [order of the players](networks.md#order-of-players) on your own graph: `sorted` by name, or as `listed` "
+        "in the graph (`sorted`).",
+    )
     alpha: AlphaSection = AlphaSection()
     data: DataSection = DataSection()
     model: ModelSection

@@ -153,11 +153,6 @@ def player_names(parsed: FileGraph, *, labels: bool = True) -> dict[Any, Any]:
     return dict(sorted(numbers.items(), key=lambda item: item[1]))
 
 
-def keeps_order(players: Sequence[Any]) -> bool:
-    """Returns whether players keep their order in a graph file, from which numbered players are read in order."""
-    return list(player_names(FileGraph({player: {} for player in players}, []))) == list(players)
-
-
 def plain_name(text: str) -> str:
     """Normalises the white space and the Unicode form (NFC) of a name."""
     return " ".join(unicodedata.normalize("NFC", text).split())

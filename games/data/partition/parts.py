@@ -28,7 +28,7 @@ from ..streams import Purpose, spawned_rng
 from ..values import Values
 from .dividing import split_dataset
 from .groups import Groups
-from .owners import in_order_of_owners, split_by_owner
+from .owners import in_order_of_owners, owners_of, sorted_sites, split_by_owner
 from .repeats import (
     PLAIN_SPLIT,
     Selection,
@@ -218,7 +218,7 @@ class _Splitter:
         for number, dataset in self.datasets.items():
             pool, tests[number] = set_aside[number]
             names = [spec.players[k].name for k in spec.sources[number].players]
-            shards = self._shards(_labels_alone(dataset).select(pool), number, names)
+            shards = self._shards_by_player(_labels_alone(dataset).select(pool), number, names)
             if self._how.ordered_sites and dataset.owners is not None:
                 shards = in_order_of_owners(shards, names)
             if self._how.holdout == "test":
@@ -252,6 +252,14 @@ class _Splitter:
         with self._counting(groups, group):
             everything = np.arange(len(groups.representatives))
             return groups.divided(everything, how.test_share, rng, stratified=how.stratified)
+
+    def _shards_by_player(self, dataset: Dataset, number: int, names: Sequence[str]) -> list[Shard]:
+        """Returns the `_shards`. A user's sites hold out their rows in sorted order, whichever nodes they have."""
+        if dataset.owners is None or not self._how.sorts_owners or self._spec.sources[number].is_public:
+            return self._shards(dataset, number, names)
+        owners = owners_of(dataset, names)
+        by_owner = {shard.owner: shard for shard in self._shards(dataset, number, sorted_sites(owners))}
+        return [by_owner[owner] for owner in owners]
 
     def _shards(self, dataset: Dataset, number: int, names: Sequence[str]) -> list[Shard]:
         """Splits the data set of a source among its players, and holds out some rows of each."""

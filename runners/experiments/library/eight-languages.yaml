@@ -3,6 +3,7 @@ description: Eight players, each with one language and two of seven topics, exch
 topology:
   generator: edges
   arguments: {edges: [[cs, de], [de, en], [en, fr], [fr, ru], [ru, es], [es, sw], [sw, zh], [zh, cs]]}
+player_order: listed
 alpha: {self_weight: 0.3}
 data:
   source: sib200

@@ -5,6 +5,7 @@ topology:
   generator: edges
   arguments:
     edges: [[en, nl], [en, fr], [nl, fr], [nl, de], [fr, de], [fr, es], [es, pt], [fr, it], [it, de], [de, pl], [de, cs], [pl, cs], [it, sr], [sr, bg], [bg, ru]]
+player_order: listed
 alpha: {self_weight: {en: 0.5, fr: 0.3, de: 0.3, sr: 0.5, pt: 0.3, default: 0.4}}
 data:
   source: words

@@ -2,6 +2,7 @@ name: painters
 description: A diffusion model, a hierarchical VAE and a normalising flow learn digits from each other.
 cares_about: all
 topology: {generator: edges, arguments: {edges: [[diffusion, hvae], [hvae, flow], [flow, diffusion]]}}
+player_order: listed
 alpha: {self_weight: 0.4}
 data:
   source: digits

@@ -1,6 +1,7 @@
 name: two-bases
 description: A language model biased towards one number sends texts to models with the same and a different base.
 topology: {generator: edges, arguments: {edges: [[same, speaker], [speaker, other]]}}
+player_order: listed
 alpha: {self_weight: 0.4}
 data:
   source: python-texts

@@ -1,5 +1,6 @@
 """Converts the experiments that earlier releases have written out."""
 
+import re
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -15,6 +16,9 @@ LAST_OUTDATED_RELEASE = "nashgossip 0.10.0 (commit 06947ab5)"
 _SECTIONS = frozenset({"alpha", "gossip", "network", "cluster", "observe", "audit", "variants", "chosen"})
 
 _RULE_KEYS = ("reading_rules", "rules_version")
+
+_SETS_ORDER = re.compile(r"['.](file|files|graphs|edges|player)'|'[\w.]+:\w+'")
+"""Finds the settings of a study that may give a trial a graph of the user, or other sites."""
 
 RENAMED = {"play.looks": "play.measurements", "gossip.keep": "gossip.memory"}
 RENAMED |= {old.partition(".")[2]: new for old, new in RENAMED.items()}
@@ -39,14 +43,39 @@ def current_experiment(
     """Returns the mapping of an experiment with the current keys.
 
     `run` is the folder that stores it, if any, and `study` is the text of the settings that a study applies to it.
-    Only a stored run keeps its unprotected generators and its plain split. Its file plays a new run without them.
+    Only a stored run keeps its unprotected generators, its plain split and the order of its players. Its file plays a
+    new run without them.
     """
     content = without_default_gpus(content)
     if is_outdated(content):
         content = experiment_in_format_11(content, run, study)
     if is_written_out(content) and lacks_stages(content):
         content = with_stages(content, base_kind, is_played=run is not None)
+    return content if run is None else with_listed_order(content)
+
+
+def with_listed_order(content: dict[str, Any], study: str = "") -> dict[str, Any]:
+    """Keeps the players of an experiment up to 0.11 in the order of its graph, if sorting may change their play.
+
+    `study` is the text of the settings that a study applies to it.
+    """
+    if not is_written_out(content) or "player_order" in content:
+        return content
+    if _SETS_ORDER.search(study) or _may_be_unsorted(content):
+        return content | {"player_order": "listed"}
     return content
+
+
+def _may_be_unsorted(content: Mapping[str, Any]) -> bool:
+    """Returns whether an experiment has graphs of the user, or sites whose numbers decide which nodes they get."""
+    try:
+        data = content["data"]
+        changes = content["changes"]
+        entries = [data, data["options"], *data["players"].values()]
+        has_unnamed_sites = any(one.get("player") for one in entries) and not data.get("sites")
+        return bool(_has_own_graph(content) or changes["files"] or changes["graphs"] or has_unnamed_sites)
+    except LookupError, TypeError, AttributeError:  # Validation reports an invalid file.
+        return False
 
 
 def current_draft(content: dict[str, Any]) -> dict[str, Any]:

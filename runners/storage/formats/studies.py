@@ -13,6 +13,7 @@ from .experiments import (
     is_outdated,
     is_written_out,
     renamed,
+    with_listed_order,
     without_default_gpus,
 )
 from .stages import BaseKind, lacks_stages, row_with_stages, study_with_stages
@@ -29,7 +30,8 @@ def current_study(content: dict[str, Any], base_kind: BaseKind = str) -> dict[st
         content = content | {"experiment": without_default_gpus(experiment)}
     if is_written_out(experiment) and lacks_stages(experiment):
         content = study_with_stages(content, base_kind)
-    return content
+    settings = str([content.get("set"), content.get("vary"), content.get("tune"), experiment.get("variants")])
+    return content | {"experiment": with_listed_order(content["experiment"], settings)}
 
 
 def metric_columns_of(study: Mapping[str, Any]) -> dict[str, str]:

@@ -16,6 +16,7 @@ from ..data.players import names_in
 from ..network.timeline import Contacts
 from ..topology.graph import file_graph, has_alpha, topology_roles, weighted_graph
 from ..topology.keys import AlphaSection
+from ..topology.order import with_ordered_edges
 
 _MOST_ENTRIES = 1_000_000
 """The limit on the total size of the graphs built from a contact list, counted as players plus directed edges."""
@@ -43,14 +44,17 @@ def file_graphs(experiment: Experiment, game: Game) -> GraphSequence:
     pieces = []
     for time, named in graphs:
         graph = nx.relabel_nodes(named, {node: nodes[str(node)] for node in named})
-        pieces.append((time, graph if has_alpha(graph) else weighted_on_players(experiment, game, graph)))
+        if has_alpha(graph):
+            pieces.append((time, with_ordered_edges(experiment, graph, game.players)))
+        else:
+            pieces.append((time, weighted_on_players(experiment, game, graph)))
     return sequence([(0.0, game.graph), *pieces] if pieces and pieces[0][0] > 0 else pieces)
 
 
 def weighted_on_players(experiment: Experiment, game: Game, graph: Any) -> Any:
     """Returns a graph with all players in their order, and with the weights that the section `alpha` defines."""
     whole = nx.empty_graph(game.players, type(graph))
-    whole.add_edges_from(graph.edges(data=True))
+    whole.add_edges_from(with_ordered_edges(experiment, graph, game.players).edges(data=True))
     return weighted_graph(experiment, whole, {player: spec.rows for player, spec in game.specs.items()})
 
 

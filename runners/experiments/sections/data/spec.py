@@ -170,6 +170,7 @@ def _partitioning(experiment: Experiment, sources: Sequence[Source]) -> Partitio
         group=section.group,
         plain_split=section.plain_split,
         ordered_sites=experiment.topology._is_own,
+        sorts_owners=experiment.player_order != "listed",
         given=tuple(name for name in given(section) if name in ("split", "holdout")),
     )
 

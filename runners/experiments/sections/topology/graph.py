@@ -28,6 +28,7 @@ from ..player_names import PlayerNames
 from ..section import given, require_unused
 from .graph_inputs import GRAPH_INPUTS, Specs
 from .keys import AlphaSection, TopologySection
+from .order import in_player_order
 
 _EQUAL_IN_SOURCE = ("one-peer-exponential", "random-regular", "random-out")
 """The kinds of changing graphs whose papers give a player's own model the weight of a received one."""
@@ -50,6 +51,11 @@ def topology_roles(experiment: Experiment) -> Roles:
 
 
 def with_site_names(experiment: Experiment, graph: Any) -> Any:
+    """Returns the graph with the names and the order of the experiment's players."""
+    return in_player_order(experiment, _named(experiment, graph))
+
+
+def _named(experiment: Experiment, graph: Any) -> Any:
     """Returns the graph with the names in `data.players` or `data.sites`, if its nodes are only numbered.
 
     The names are assigned in natural order, like the owners in a column, so the order of the entries has no effect.

@@ -87,7 +87,6 @@ def test_a_run_on_a_graph_from_data_resumes():
         ("fleet --optimise --set topology.arguments.n=20", "are arrays without private rows"),
         ("hospitals --optimise --set alpha.rule=learned", "does not cover a weighting rule"),
         ("poisoned --optimise", "does not cover an attacker"),
-        ("small.yaml --optimise --set 'topology={generator: edges, arguments: {edges: [[1, 0]]}}'", "out of order"),
     ],
 )
 def test_requests_that_cannot_be_met_are_refused(line, message):

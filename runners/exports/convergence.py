@@ -22,9 +22,11 @@ def draw_convergence(
 ) -> Picture | None:
     """Draws the measured and the predicted distance to the equilibrium, and returns the matplotlib figure.
 
-    `run` is an `Outcome`, a `Run`, a `Study`, a directory or the result of `forecast`. A study shows its figure
-    `convergence`. For `axis` and `ax` see `Outcome.draw_convergence`. The result is None if no distance was measured,
-    or if there is no record yet.
+    `run` is an `Outcome`, a `Run`, a `Study`, a directory or the result of `forecast`. For `axis` and `ax` see
+    `Outcome.draw_convergence`. The result is None if no distance was measured, or if there is no record yet.
+
+    If the settings of a study have different equilibria, as graphs and weights do, it shows the distance to the pooled
+    data instead. A figure `convergence` in the study file replaces both distances.
 
     A dictionary `{name: run}` of outcomes, runs or their directories is drawn in one figure, with a colour for each
     run and its prediction. If the runs have no clock in common, the default axis is `moves`.
@@ -39,7 +41,7 @@ def draw_convergence(
 
     from ..forecasts.plot import draw_forecast  # A run does not need the many modules of forecasts and studies.
     from ..forecasts.result import Forecast
-    from ..studies.figures import draw_figure
+    from ..studies.figures import draw_distance
     from .source import run_or_study
 
     if isinstance(run, Forecast):
@@ -47,6 +49,4 @@ def draw_convergence(
     run = run_or_study(run, most=2)  # The plot needs no rows of single players.
     if isinstance(run, Run):
         return convergence.draw_convergence(run, axis, ax=ax)
-    if "convergence" in run.figures:
-        return draw_figure(run, "convergence", ax=ax, x=axis or run.figures["convergence"].x)
-    return draw_figure(run, ax=ax, kind="curves", x=axis or "", y=["error_rms", "predicted_error_rms"], y_scale="log")
+    return draw_distance(run, axis, ax=ax)

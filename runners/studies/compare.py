@@ -40,9 +40,11 @@ from .columns.curves import (
 from .columns.run_columns import RUN_NAME, method_columns, summary_columns
 from .columns.trial_results import PLAYER_CURVES, Result
 from .definition.study_file import FigureSection, StudyError, StudyFile
+from .definition.varied_keys import moves_equilibrium
 from .directory import open_study, write_tables, write_trial
 from .log import warn
 from .planning.trials import Trial
+from .ranking.convergence import POOLED
 from .ranking.defaults import DEFAULTS, defaults_record
 from .ranking.fairness import COMPARISON, fairness_notes
 from .ranking.unlike import ROWS
@@ -109,6 +111,7 @@ def compare(runs: Sequence[Stored], *, out: RunPath | str | None = None, axis: A
     values, variants = _differences(experiments, names)
     points = _distinct(values)
     only_games = all(run.experiment.play.exchange == "data" for run in finished)
+    equilibria_differ = any(moves_equilibrium(key) for own in _own_settings(experiments) for key in own)
     results = _results_of(finished, values, names, only_games=only_games)
     file = StudyFile(
         name=COMPARISON,
@@ -119,7 +122,9 @@ def compare(runs: Sequence[Stored], *, out: RunPath | str | None = None, axis: A
         seeds=max(map(values.count, points)),
         measure={} if only_games else {"players": {}},
         objective="max:mean_held_out" if _ranking_column(results) == "mean_held_out" else None,
-        figures=_figures(results, x, by=next(iter(points[0]), None), only_games=only_games),
+        figures=_figures(
+            results, x, by=next(iter(points[0]), None), only_games=only_games, pooled_first=equilibria_differ
+        ),
     )
     warn(*fairness_notes(file, results))
     with open_study(out, file) as where:
@@ -253,10 +258,13 @@ def _ranking_column(results: Sequence[Result]) -> str | None:
     return "mean_held_out" if any(row.get("mean_held_out") is not None for row in rows) else None
 
 
-def _figures(results: Sequence[Result], x: str, *, by: str | None, only_games: bool) -> dict[str, FigureSection]:
+def _figures(
+    results: Sequence[Result], x: str, *, by: str | None, only_games: bool, pooled_first: bool
+) -> dict[str, FigureSection]:
     """Returns the definitions of all figures by name, beginning with that of the metric that ranks the runs.
 
     A metric gets a curve if it has at least two values in every run. Otherwise the ranking shows its final values.
+    With `pooled_first`, the distance to the pooled data is the first curve.
     """
     figures = {}
     ranking = _ranking_column(results)
@@ -265,7 +273,8 @@ def _figures(results: Sequence[Result], x: str, *, by: str | None, only_games: b
 
     curves = [result["curve"] for result in results]
     own = [name for name in curves[0] if name not in (*CURVE_COLUMNS, "seconds")]
-    for name in (*_CURVES, *own):
+    first = [POOLED] if pooled_first else []
+    for name in dict.fromkeys((*first, *_CURVES, *own)):
         has_curves = all(sum(value is not None for value in curve.get(name, ())) > 1 for curve in curves)
         if has_curves and (only_games or name not in _OF_THE_GAME):
             scale: Literal["log", "linear"] = "log" if name in _LOGARITHMIC else "linear"

@@ -7,6 +7,7 @@ from pydantic import ValidationError
 
 from ...topology import require_name
 from ..answers.pictures import Panels, Picture, plain_texts
+from ..engines.clocks import Axis
 from ..reports.figures import save_figure
 from ..storage.paths import RunPath
 from ..storage.stored import Stored
@@ -17,6 +18,7 @@ from .definition.mean_columns import figure_of_means
 from .definition.study_file import FigureSection, StudyError
 from .directory import as_study
 from .plots.chart import Chart, shown_trials
+from .ranking.convergence import POOLED
 from .results import Study
 
 
@@ -72,6 +74,21 @@ def draw_figure(
         x, *y = (comparable_column(column, clocks) for column in (section.x, *section.y))
         section = section.model_copy(update={"x": x, "y": y})
     return _draw(found, section, ax=ax, note=note)
+
+
+def draw_distance(found: Study, axis: Axis | None = None, *, ax: Panels | None = None) -> Picture | None:
+    """Draws the curves of the distance by which the settings of a study can be compared.
+
+    That is the distance to the pooled data if the settings have different equilibria, and otherwise the distance to the
+    equilibrium. A figure `convergence` in the study file replaces both.
+    """
+    if found._compares_by_pooled and "convergence" not in found.file.figures:
+        section = found._curves_figure([POOLED])
+    elif "convergence" in found.figures:
+        section = found.figures["convergence"]
+    else:
+        section = found._curves_figure(["error_rms", "predicted_error_rms"], y_scale="log")
+    return draw_figure(found, ax=ax, **dict(section) | {"x": axis or section.x})
 
 
 def draw_curves(found: Stored, section: FigureSection, *, ax: Panels | None = None) -> Picture | None:

@@ -24,10 +24,11 @@ from .columns.titles import distance_units
 from .columns.trial_results import FAILED, filled_columns, table_of_rows
 from .definition.mean_columns import mean_column, with_mean_columns
 from .definition.study_file import FigureSection, StudyError, StudyFile
+from .definition.varied_keys import varies_equilibrium
 from .ranking.answer import StudyAnswer
 from .ranking.budgets import WITHIN, budgeted, budgets_of, curve_behind
 from .ranking.claims import ClaimFinding, check_claim
-from .ranking.convergence import POOLED
+from .ranking.convergence import POOLED, why_incomparable
 from .ranking.differences import Comparisons
 from .ranking.mean_tests import Difference
 from .ranking.objective import Objective, setting_text
@@ -212,7 +213,9 @@ class Study:
         """The definitions of the study's figures, by name.
 
         These are the figures of the study file. If the file defines none, default figures show the objective, the
-        main results, and the curve of each of the user's player metrics under its name.
+        main results, and the curve of each of the user's player metrics under its name. If the settings have
+        different equilibria, as graphs do, the curve `pooled` comes first, unless the study has an `objective` or a
+        `budget`.
 
         The x-axis of a default figure is the first numeric varied key, or the first varied key if none is numeric. Each
         graph, or else each value of a second varied key, gets its own colour.
@@ -222,9 +225,7 @@ class Study:
             return dict(self.file.figures)
         rows = successful_trials(self)
         filled = filled_columns(self.table)
-        keys = [key for key in self.varied if len({row[key] for row in rows}) > 1] or self.varied
-        numbers = [key for key in keys if all(isinstance(row[key], int | float) for row in rows)]
-        x = (numbers or keys)[0]
+        keys, x = self._shown_keys(rows)
         others = sorted((key for key in keys if key != x), key=lambda key: not key.startswith("topology"))
         shape: dict[str, Any] = {"kind": "dots"}
         if self.file.mode == "grid":
@@ -240,17 +241,43 @@ class Study:
         is_mmd = distance_units(rows) == {"MMD"}
         if self.curves is None or self.file.mode != "grid":
             return figures
-        by = next((key for key in keys if key.startswith("topology")), x)
-        where = {key: rows[0][key] for key in keys if key != by}
         if is_mmd and "error" in figures:
             del figures["error"]  # Most runs of black-box models end long before they reach their noise floor.
             curves = ["error_rms", "predicted_error_rms"] if "mmd_predicted" in filled else ["error_rms"]
-            figures["convergence"] = FigureSection(kind="curves", y=curves, y_scale="log", by=by, where=where)
+            figures["convergence"] = self._curves_figure(curves, y_scale="log")
             if "pooled_first" in filled:
-                figures["pooled"] = FigureSection(kind="curves", y=[POOLED], by=by, where=where)
+                figures["pooled"] = self._curves_figure([POOLED])
+        if self._compares_by_pooled:
+            figures["pooled"] = self._curves_figure([POOLED])
+            if self.file.objective is None and not self.file.budget:
+                figures = {"pooled": figures["pooled"], **figures}
         for name in self._own_metrics:
-            figures[name] = FigureSection(kind="curves", y=[name], by=by, where=where)
+            figures[name] = self._curves_figure([name])
         return figures
+
+    @cached_property
+    def _compares_by_pooled(self) -> bool:
+        """Whether the settings have different equilibria, and comparable curves of the distance to the pooled data."""
+        if self.curves is None or POOLED not in filled_columns(self.curves) or not varies_equilibrium(self.file):
+            return False
+        return why_incomparable(self.file, successful_trials(self)) is None
+
+    def _curves_figure(self, y: list[str], **more: Any) -> FigureSection:
+        """Returns a figure of curves with a colour for each graph, or else for each value of the main varied key."""
+        rows = successful_trials(self)
+        if not rows or not self.varied:
+            return FigureSection(kind="curves", y=y, **more)
+        keys, x = self._shown_keys(rows)
+        by = next((key for key in keys if key.startswith("topology")), x)
+        is_grid = self.file.mode == "grid"  # Otherwise, the other keys of one point select hardly any other point.
+        where = {key: rows[0][key] for key in keys if key != by and is_grid}
+        return FigureSection(kind="curves", y=y, by=by, where=where, **more)
+
+    def _shown_keys(self, rows: Rows) -> tuple[list[str], str]:
+        """Returns the varied keys that have several values, and the first numeric one, or else the first of them."""
+        keys = [key for key in self.varied if len({row[key] for row in rows}) > 1] or self.varied
+        numbers = [key for key in keys if all(isinstance(row[key], int | float) for row in rows)]
+        return keys, (numbers or keys)[0]
 
     @property
     def _own_metrics(self) -> list[str]:

@@ -3,8 +3,13 @@
 from contextlib import suppress
 from typing import Any
 
-from ...experiments.files.overrides import full_key
+from ...experiments.files.overrides import full_key, is_among
 from .study_file import StudyFile
+
+_OF_EQUILIBRIUM = (
+    *("topology", "alpha", "changes", "commons", "conduct", "defence", "verifier"),
+    *("gossip.weights", "gossip.send", "gossip.receive"),
+)
 
 
 def full_keys(study: StudyFile) -> dict[str, str]:
@@ -20,6 +25,16 @@ def changed_keys(study: StudyFile) -> list[str]:
         if group in study.vary:
             keys += [_full_key(key) for settings in choices.values() for key in settings]
     return keys
+
+
+def varies_equilibrium(study: StudyFile) -> bool:
+    """Returns whether the settings of a study may have different equilibria on the same data."""
+    return any(map(moves_equilibrium, changed_keys(study)))
+
+
+def moves_equilibrium(key: str) -> bool:
+    """Returns whether a full dotted key chooses the graph, the weights or the rows that players exchange."""
+    return is_among(key, _OF_EQUILIBRIUM)
 
 
 def all_variants(study: StudyFile) -> dict[str, Any]:

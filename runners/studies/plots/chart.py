@@ -159,6 +159,9 @@ class Chart:
             notes.append(f"only the first {MOST_SERIES} of {count} series are shown")
         if section.kind in ("lines", "dots") and (traffic := _traffic(self.trials, section)):
             notes.append(f"traffic delivered: {traffic}")
+        is_default = not self.study.file.figures
+        if is_default and "error_rms" in section.y and section.by and self.study._compares_by_pooled:
+            notes.append("each setting may have its own equilibrium; the distance to the pooled data compares them")
         notes += column_notes([section.x, *section.y], self.trials)
         if section.by is None and section.x != "run" and (names := _run_names(self.trials)):
             notes.append(f"runs: {names}")

@@ -34,7 +34,7 @@ def test_runs_become_the_trials_of_a_study_by_what_differs(runs, tmp_path):
     summaries = [json.loads((run / "summary.json").read_text("utf-8")) for run in runs]
     rms = [summary["equilibrium_error"]["rms"] for summary in summaries]
     assert found.table["equilibrium_error_rms"].to_pylist() == rms
-    assert list(found.figures) == ["error_rms", "nash_gap", "pooled_mean"]
+    assert list(found.figures) == ["pooled_mean", "error_rms", "nash_gap"]
     assert read_study(tmp_path / "both").table.equals(found.table)
     assert study(tmp_path / "both").table.equals(found.table), "it can be gone on with, and nothing is missing"
 

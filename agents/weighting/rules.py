@@ -53,11 +53,19 @@ class WeightContext:
 
     @property
     def ages(self) -> dict[Hashable, int]:
-        """The age of the newest stored message from each neighbour.
+        """The age of each neighbour's newest message since it arrived, in moves of this player.
 
-        The age of a message is the number of moves that this player has made since the message arrived.
+        The coming move counts too, so a message that has arrived since the last move has the age 1.
         """
         return {sender: self.move - held[0].arrived for sender, held in self.messages.items()}
+
+    @property
+    def ages_since_sent(self) -> dict[Hashable, int]:
+        """Like `ages`, but with the moves that this player made while the message was in transit.
+
+        Play in real time does not measure these moves, so the two are equal there.
+        """
+        return {sender: age + self.messages[sender][0].in_transit for sender, age in self.ages.items()}
 
     @property
     def data(self) -> Sequence[Batch]:

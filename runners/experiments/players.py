@@ -38,7 +38,7 @@ from .sections.audit.canaries import plant_canaries
 from .sections.data.entries import has_own_data
 from .sections.data.family_rows import FamilyShard, family_shards, synthetic_shards
 from .sections.data.loading import as_experiment_errors, prepared_data, require_no_findings, rows_to_deal
-from .sections.data.players import names_in
+from .sections.data.players import names_in, streams_of
 from .sections.model.black_boxes import black_box, judge_of
 from .sections.model.bounds import public_bounds
 from .sections.model.entries import ENTRY_KEYS, generator_of, with_loaded_functions, with_own_messages
@@ -69,7 +69,7 @@ def specs_and_data(
     specs, prepared = _models_and_rows(experiment, players, wanted, budgets.keys(), checks=checks)
     parts = {} if prepared is None else prepared.parts
     specs = with_behaviour(experiment, players, specs, {players[k]: part for k, part in parts.items()}, budgets)
-    if experiment.data.stream is not None and experiment.data.stream.shared:
+    if experiment.data.shares_stream:
         specs = _with_shared_rows(specs)
     personal = personal_sections(experiment, players)
     for k in wanted:
@@ -178,6 +178,7 @@ def with_behaviour(
     gossip = with_loaded_functions(experiment.gossip)
     exchange = Exchange.of(experiment.play.exchange)
     entries = names.by_player(experiment.model.players, "model.players")
+    streams = streams_of(experiment, names)
     completed = {}
     for player, spec in specs.items():
         if player in budgets and player not in commons:
@@ -195,7 +196,7 @@ def with_behaviour(
             rule=experiment.alpha.rule,
             metrics=experiment.play.metrics,
             exchange=exchange,
-            stream=experiment.data.stream if spec.rows else None,
+            stream=streams[player] if spec.rows else None,
             conduct=attacks.get(player),
             defence=defences[player],
             verifier=verifiers[player],

@@ -84,7 +84,7 @@ def pooling_obstacle(game: Game) -> str | None:
     if not any(spec.parts for spec in specs):
         return "the driver has no private rows of honest players"
     if any(spec.stream is not None for spec in specs):
-        return "the players draw new rows for each move"
+        return "players draw new rows for each move"
     scored = _scored_specs(game)
     if any(spec.personal is None and trains_on_release(spec) for spec in scored.values()):
         return "a generator that trains on a private release has no scores"

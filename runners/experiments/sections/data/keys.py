@@ -371,12 +371,12 @@ class DataSection(_WithSchema):
         label="fraction of missing values",
     )
     where: Literal["driver", "players"] = key("driver", "Rows are read by the `driver` or, on `ray`, by the `players`.")
-    stream: Stream | None = key(
+    stream: Stream | dict[str, Stream | None] | None = key(
         None,
         "`{rows: 100}` draws 100 new private rows for each move. With `shared: true`, all players draw the same "
-        "rows from the pooled data.",
+        "rows from the pooled data. A mapping by player, such as `{Oslo: {rows: 100}}`, may have a `default`.",
         Conflict(
-            lambda s, e: s.stream.shared and s.where == "players",
+            lambda s, e: s.shares_stream and s.where == "players",
             "data.stream gives each player the rows of all players, but with data.where=players no process has them "
             "all; leave `shared` out, or set data.where=driver",
         ),
@@ -411,6 +411,11 @@ class DataSection(_WithSchema):
         """Whether the section uses keys with which each player's data is read on its own, and matched afterwards."""
         entries = any(own.keys() & PLAYER_KEYS for own in self.players.values())
         return entries or bool(self.encoders) or self.classes is not None or self.source in ("audio", "mixed")
+
+    @property
+    def shares_stream(self) -> bool:
+        """Whether all players draw their new rows from the pooled data."""
+        return isinstance(self.stream, Stream) and self.stream.shared
 
     @property
     def holdout_share(self) -> float:
@@ -470,6 +475,22 @@ class DataSection(_WithSchema):
             "{min: 20, max: 500}"
         )
     )
+    _stream_forms = field_validator("stream", mode="wrap")(
+        expecting(
+            "`rows` of at least 1 and an optional `shared`, such as {rows: 100}, or a mapping by player such as "
+            "{Oslo: {rows: 100}, default: null}"
+        )
+    )
+
+    @field_validator("stream")
+    @classmethod
+    def _streams_of_players(cls, value: Any) -> Any:
+        if not isinstance(value, dict):
+            return value
+        streams = [stream for stream in value.values() if stream is not None]
+        if any(stream.shared for stream in streams):
+            raise ValueError("a shared stream is that of all players; write {rows: …, shared: true} without names")
+        return value if streams else None
 
     @model_validator(mode="after")
     def _schema_of_table(self) -> DataSection:

@@ -16,6 +16,7 @@ from .....games.data.pipeline import prepare_data
 from .....games.data.sources.parsed import parsed
 from .....games.data.spec import OWN_FILES, DataSpec, PlayerData
 from .....games.data.streams import Purpose, spawned_rng
+from .....games.player_spec import Stream
 from ...experiment import Experiment, ExperimentError, known_sites
 from ..player_names import PlayerNames, sites_by_number
 from .entries import entries_of, groups_of
@@ -44,6 +45,15 @@ def names_in(experiment: Experiment, players: Iterable[Hashable]) -> PlayerNames
 def model_entries(experiment: Experiment, players: Iterable[Hashable]) -> dict[Hashable, dict[str, Any]]:
     """Returns the entries of `model.players` by node."""
     return names_in(experiment, players).by_player(experiment.model.players, "model.players")
+
+
+def streams_of(experiment: Experiment, names: PlayerNames) -> dict[Hashable, Stream | None]:
+    """Returns the stream of new rows of each player, or None for one that trains on all its rows in every move."""
+    given = experiment.data.stream
+    if not isinstance(given, dict):
+        return dict.fromkeys(names.players, given)
+    entries = entries_of("data.stream", given, names)
+    return {player: stream for player, (_, stream) in zip(names.players, entries, strict=True)}
 
 
 def _sites(experiment: Experiment, players: Sequence[Hashable]) -> Mapping[str, str]:

@@ -112,7 +112,7 @@ def test_forecasts_studies_and_designs_are_paired():
     graphs = dict(zip(["ring", "same ring"], two_orders(TEXTS), strict=True))
     call = {"player": "site", "settings": GAUSSIAN | NETWORK, "progress": False}
     assert ng.forecast(table(TEXTS), graph=graphs, **call).frame()["pooled_worst"].nunique() == 1
-    trials = ng.study_data(table(TEXTS), graph=graphs, **call).frame()
+    trials = ng.study_data(table(TEXTS), graph=graphs, jobs=1, **call).frame()
     assert trials.groupby("seed")["equilibrium_error_rms"].nunique().tolist() == [1, 1, 1]
     designs = [ng.design(table(TEXTS), player="site", graph=graph, progress=False) for graph in graphs.values()]
     first, second = (list(design.graph.edges(data="alpha")) for design in designs)
@@ -121,7 +121,7 @@ def test_forecasts_studies_and_designs_are_paired():
 
 def test_sites_get_the_same_places_in_a_physical_network():
     Path("latencies.csv").write_text("from,to,latency\na,b,10\nb,c,700\na,c,300\n")
-    settings = {"network.sites.file": "latencies.csv", "network.sites.assignment": "sample"}
+    settings = {"network.sites.file": "latencies.csv", "network.sites.assignment": "even"}
     first, second = (play(TEXTS, graph, NETWORK | settings) for graph in two_orders(TEXTS))
     pd.testing.assert_frame_equal(records(first), records(second))
 
@@ -157,7 +157,7 @@ def test_a_run_of_0_11_continues_in_the_order_of_its_graph():
 
 def test_a_study_does_not_reuse_the_unpaired_trials_of_0_11():
     graphs = dict(zip(["ring", "same ring"], two_orders(TEXTS), strict=True))
-    call = {"player": "site", "graph": graphs, "out": "study", "progress": False}
+    call = {"player": "site", "graph": graphs, "out": "study", "jobs": 1, "progress": False}
     old = ng.study_data(table(TEXTS), settings=GAUSSIAN | {"seeds": 1, "player_order": "listed"}, **call)
     assert old.frame()["equilibrium_error_rms"].nunique() == 2
     without_the_key(old.path / "study.yaml", old.path / "played.yaml")

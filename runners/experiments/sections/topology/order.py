@@ -30,7 +30,7 @@ def in_player_order(experiment: Experiment, graph: Any) -> Any:
     if key is not None and experiment.player_order is None and players != list(graph):
         raise ExperimentError(
             f"{key} has an entry for each position, but the graph does not list its nodes in sorted order; set "
-            "player_order=sorted if the entries follow the sorted names, or player_order=listed if they follow the graph"
+            "player_order=sorted if the entries follow the sorted names, or player_order=listed for the graph's order"
         )
     return _reordered(graph, players)
 

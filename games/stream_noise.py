@@ -1,4 +1,4 @@
-"""The correlation between players of the noise that comes from resampling private rows."""
+"""The noise that comes from resampling private rows, and its correlation between players."""
 
 from collections.abc import Sequence
 
@@ -13,6 +13,22 @@ _MOST_POSITIONS = 16_384
 
 _BLOCK = 2**22
 """The number of statistics that are held in memory at once."""
+
+
+def row_variances(specs: Sequence[PlayerSpec], family: ExponentialFamily, anchors: Array) -> Array:
+    """Returns the variance of the statistics of one row of each player's stream, averaged over the statistics, `[N]`.
+
+    It is that of the private rows, which the family need not fit. If they are not in this process, it is the family's.
+    """
+    variances = np.array(family.variance(anchors).mean(axis=-1))
+    of_batch: dict[int, float] = {}  # Players with a shared stream have one batch.
+    for k, spec in enumerate(specs):
+        if spec.stream is not None and spec.parts:
+            batch = spec.parts[0]
+            if id(batch) not in of_batch:
+                of_batch[id(batch)] = _variance(batch, family)
+            variances[k] = of_batch[id(batch)]
+    return variances
 
 
 def stream_correlations(specs: Sequence[PlayerSpec], family: ExponentialFamily) -> Array:
@@ -37,6 +53,16 @@ def stream_correlations(specs: Sequence[PlayerSpec], family: ExponentialFamily) 
         shared *= _row_correlations([distinct[key] for key in keys], family)[np.ix_(groups, groups)]
     correlations[np.ix_(list(drawn), list(drawn))] = shared
     return correlations
+
+
+def _variance(batch: Batch, family: ExponentialFamily) -> float:
+    mean = family.mean_statistics(batch)
+    step = max(1, _BLOCK // mean.size)
+    total = 0.0
+    for start in range(0, len(batch), step):
+        rows = batch.select(np.arange(start, min(start + step, len(batch))))
+        total += float(np.square(family.statistics(rows) - mean).sum())
+    return total / (len(batch) * mean.size)
 
 
 def _row_correlations(batches: Sequence[Batch], family: ExponentialFamily) -> Array:

@@ -15,7 +15,7 @@ from .families.base import Array, ExponentialFamily
 from .game import Game, message_rows, specs_of
 from .gossip import rows_held
 from .learned_weights import LearnedWeights
-from .stream_noise import stream_correlations
+from .stream_noise import row_variances, stream_correlations
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -163,7 +163,8 @@ def drawing_noise(game: Game, family: ExponentialFamily, anchors: Array) -> Arra
     streams = [spec.stream for spec in specs_of(game)]
     if not any(streams):
         return None
-    deviation = np.sqrt(family.variance(anchors).mean(axis=-1) / [np.inf if s is None else s.rows for s in streams])
+    rows = [np.inf if stream is None else stream.rows for stream in streams]
+    deviation = np.sqrt(row_variances(specs_of(game), family, anchors) / rows)
     return np.asarray(np.outer(deviation, deviation) * stream_correlations(specs_of(game), family))
 
 

@@ -22,7 +22,7 @@ import numpy as np
 
 import nashgossip as ng
 from nashgossip.runners import Routes
-from nashgossip.topology import overlay_ring, overlay_star, overlay_tree
+from nashgossip.topology.overlays import overlay_ring, overlay_star, overlay_tree
 
 from .design import ROLES, cost, divided, tuner_of
 

@@ -185,7 +185,7 @@ class Phases:
         if prediction.mode is None:
             return prediction
         moved = 1.0 if prediction.schedule.clock == "rounds" else _FADED  # 95 % have moved by then
-        filled = moved + prediction.schedule.delay
+        filled = moved + max(prediction.schedule.delay, prediction.schedule.lag)
         return replace(prediction, mode=replace(prediction.mode, after=prediction.mode.after + filled))
 
     def _shift(self, number: int) -> tuple[float | None, Hashable | None]:

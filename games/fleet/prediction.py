@@ -1,8 +1,8 @@
 """Predicts the convergence rate and the noise floor of a `FleetGame`. The floor is a Monte Carlo estimate."""
 
 from collections.abc import Collection
-from dataclasses import dataclass
-from typing import Literal
+from dataclasses import dataclass, field
+from typing import Literal, get_args
 
 import numpy as np
 
@@ -12,7 +12,7 @@ from ...topology.matrices import left_eigenvector
 from ..theory.error_process import ErrorProcess
 from ..theory.prediction import Mode, Prediction, is_measurable
 from ..theory.sampled_floor import Floor, probed_floor, sign_probes, walked_floor
-from ..theory.schedule import Schedule, mode_rates, settling_time
+from ..theory.schedule import ReadAt, Schedule, mode_rates, settling_time
 from .closed_form import FleetClosedForm
 from .game import FleetGame
 
@@ -28,9 +28,10 @@ class FleetSchedule:
         delay: the delay of every message, in moves per player.
         loss: the probability that a message is lost.
         fan_out: the number of random receivers that a player sends to after a move; None for all.
+        read_at: whether a move on a Poisson clock reads its messages at its `start` or its `end`; see `Schedule`.
 
     Raises:
-        ValueError: a number is out of range, or a delay, loss or fan-out is combined with `rounds`.
+        ValueError: a name is unknown, a number is out of range, or a delay, loss or fan-out is combined with `rounds`.
     """
 
     clock: Literal["rounds", "poisson"] = "rounds"
@@ -38,9 +39,11 @@ class FleetSchedule:
     delay: float = 0.0
     loss: float = 0.0
     fan_out: int | None = None
+    read_at: ReadAt = field(default="start", kw_only=True)
 
     def __post_init__(self) -> None:
         require_name("clock", self.clock, ("rounds", "poisson"))
+        require_name("read_at", self.read_at, get_args(ReadAt))
         require_number("delay is", self.delay, least=0)
         require_number("loss is", self.loss, least=0, below=1)
         if self.fan_out is not None:
@@ -58,9 +61,9 @@ class FleetSchedule:
         if self.fan_out is not None:
             shares = {min(1.0, self.fan_out / max(count, 1)) for count in listeners}
             if len(shares) > 1:
-                return Schedule(self.clock, known=False)
+                return Schedule(self.clock, known=False, read_at=self.read_at)
             arrives *= shares.pop()
-        return Schedule(self.clock, delay=self.delay, delivery=arrives, fresh=self.fresh)
+        return Schedule(self.clock, delay=self.delay, delivery=arrives, fresh=self.fresh, read_at=self.read_at)
 
 
 def predict_fleet(
@@ -104,8 +107,8 @@ def predict_fleet(
     floor = None
     if schedule.clock == "rounds":
         floor = probed_floor(process.loadings @ sign_probes(game.size, rng), process.update.dot)
-    elif eta == 1 and schedule == FleetSchedule("poisson"):
-        floor = walked_floor(game.listening, process.noise, rng)
+    elif eta == 1 and schedule == FleetSchedule("poisson", read_at=schedule.read_at):
+        floor = walked_floor(game.listening, process.noise, rng, schedule.read_at)
 
     slope = next(iter(mode_rates(rho, eta, played)), None)
     mode = None

@@ -43,12 +43,12 @@ def stationary_covariance(
         eta: the step sizes, `[N]`.
         noise: the variance v_j of each player j's message mean, `[N]`.
         w: the matrix W of message weights, `[N, N]`, dense or sparse.
-        schedule: the schedule. Only its clock and its `fresh` flag are used.
+        schedule: the schedule. Only its clock, its reading and its `fresh` flag are used.
         drawn: the covariance that is added by resampling the private rows at each move; see `ClosedForm`.
 
     Returns:
         The covariance matrix S, `[N, N]`. It is None for more than 1,000 players, and if players on Poisson clocks
-        share resampled rows.
+        share resampled rows, or have an echo and read at the start of a move.
     """
     if len(eta) > MOST_SOLVED:
         return None
@@ -58,7 +58,11 @@ def stationary_covariance(
         return _rounds(eta, noise, dense, drawn, fresh=schedule.fresh)
     if np.count_nonzero(drawn) > np.count_nonzero(np.diag(drawn)):
         return None
-    return _clocks(eta, noise, dense, np.diag(drawn), fresh=schedule.fresh)
+    if not schedule.overlapping:
+        return _clocks(eta, noise, dense, np.diag(drawn), fresh=schedule.fresh)
+    if dense.diagonal().any():
+        return None
+    return _overlapping_moves(eta, noise, dense, np.diag(drawn), fresh=schedule.fresh)
 
 
 def _rounds(eta: Array, noise: Array, w: Array, drawn: Array, *, fresh: bool) -> Array | None:
@@ -92,7 +96,7 @@ def lyapunov_series(step: Array, drive: Array, *, tol: float) -> Array:
 
 
 def _clocks(eta: Array, noise: Array, dense: Array, drawn: Array, *, fresh: bool) -> Array | None:
-    """Returns the stationary covariance S on Poisson clocks with instant delivery.
+    """Returns the stationary covariance S on Poisson clocks with instant delivery, if moves read at their end.
 
     Player i holds the latest message from player j. This message has the error z_ij = e_j + ε_ij. Here e_j is the error
     of j's model, and ε_ij is the sampling noise of j's last batch. `_heard_noise` gives G_ik = Σ_j w_ij E ε_ij e_k in
@@ -102,7 +106,7 @@ def _clocks(eta: Array, noise: Array, dense: Array, drawn: Array, *, fresh: bool
     from scipy.sparse import csr_array
 
     w: Any = dense if len(eta) <= _SPARSE else csr_array(dense)
-    heard = _heard_noise(dense, eta, noise, fresh=fresh)
+    heard = _heard_noise(dense, eta, noise, stages=1, fresh=fresh)
     rates = eta[:, None] + eta
 
     def pull(ws: Array, own: Array) -> Array:
@@ -121,7 +125,45 @@ def _clocks(eta: Array, noise: Array, dense: Array, drawn: Array, *, fresh: bool
     return solve_affine(linear, pull(heard, 2 * (w * heard).sum(axis=1) + (w**2) @ noise + drawn))
 
 
-def _heard_noise(w: Array, eta: Array, noise: Array, *, fresh: bool) -> Array:
+def _overlapping_moves(eta: Array, noise: Array, dense: Array, drawn: Array, *, fresh: bool) -> Array | None:
+    """Returns the stationary covariance S on Poisson clocks with instant delivery, if moves read at their start.
+
+    Let y_i be the error of the best response that the current move of player i has read. At a tick, the player sets e_i
+    ← (1 − η_i) e_i + η_i y_i, and reads the next response m_i = Σ_j w_ij (e_j + ε_ij). The noise ε is as in `_clocks`.
+    With X = E yeᵀ and Y = E yyᵀ, we have E meᵀ = WS + G and E myᵀ = WXᵀ + H, where H_ik = G_ik (1 + η_k) / η_k.
+    docs/explanation/theory.md gives the stationary equations. Their unknowns are X and the diagonal of S, from which
+    the rest of S and Y follow.
+    """
+    from scipy.sparse import csr_array
+
+    w: Any = dense if len(eta) <= _SPARSE else csr_array(dense)
+    rates = eta[:, None] + eta
+
+    def covariance(unknowns: Array) -> Array:
+        """Returns S, given the unknowns `[N + 1, N]`, which are the rows of X followed by the diagonal of S."""
+        pulled = eta[:, None] * unknowns[:-1]
+        s: Array = (pulled + pulled.T) / rates
+        np.fill_diagonal(s, unknowns[-1])
+        return s
+
+    def right_sides(me: Array, my: Array, mm: Array, xy: Array) -> Array:
+        """Returns the unknowns that follow from E meᵀ, E myᵀ, and the diagonals of E mmᵀ and X."""
+        x = (me + eta * (my + my.T) / 2) / (1 + eta)
+        np.fill_diagonal(x, (1 - eta) * np.diag(me) + eta * np.diag(my))
+        return np.vstack([x, (2 * (1 - eta) * xy + eta * mm) / (2 - eta)])
+
+    def linear(unknowns: Array) -> Array:
+        x = unknowns[:-1]
+        ws = np.asarray(w @ covariance(unknowns))
+        return right_sides(ws, np.asarray(w @ x.T), (w * ws).sum(axis=1), np.diag(x))
+
+    heard = _heard_noise(dense, eta, noise, stages=2, fresh=fresh)
+    squares = 2 * (w * heard).sum(axis=1) + (w**2) @ noise + drawn
+    solution = solve_affine(linear, right_sides(heard, heard * (1 + eta) / eta, squares, np.zeros(len(eta))))
+    return None if solution is None else covariance(solution)
+
+
+def _heard_noise(w: Array, eta: Array, noise: Array, *, stages: int, fresh: bool) -> Array:
     """Returns the covariance G between the noise that players receive and the players' errors, `[N, N]`.
 
     Players move on Poisson clocks. G_ik is the covariance between the weighted noise of the messages that player i
@@ -133,8 +175,11 @@ def _heard_noise(w: Array, eta: Array, noise: Array, *, fresh: bool) -> Array:
     noise when it moves, and the covariance is reset when j moves. This gives (1 + η_k) c_k − η_k Σ_{l≠j} w_kl c_l =
     r_k, where r_k = η_k w_kj v_j for all k that receive this batch. The matrix of this system is K = I + diag(η) −
     diag(η) W without row and column j. The solution is therefore c_k = (K⁻¹r)_k − K⁻¹_kj (K⁻¹r)_j / K⁻¹_jj.
+
+    `stages` is the number of ticks that player k needs to absorb the noise. It is 2 if moves read at their start. The
+    batch is then still current after the first tick with probability ½, which doubles the term 1 + η_k.
     """
-    k = np.linalg.inv(np.diag(1 + eta) - eta[:, None] * w)
+    k = np.linalg.inv(np.diag(stages * (1 + eta)) - eta[:, None] * w)
     scaled = k / np.diag(k)  # K⁻¹_kj / K⁻¹_jj
     if fresh:
         drive = w**2 * noise
@@ -149,8 +194,8 @@ def solve_affine(linear: Callable[[Array], Array], constant: Array) -> Array | N
     """Solves X = L(X) + C, directly for small matrices and otherwise by GMRES. Returns None if the solver fails.
 
     Arguments:
-        linear: the linear map L, which takes and returns a matrix `[n, n]`.
-        constant: the constant matrix C, `[n, n]`.
+        linear: the linear map L, which takes and returns a matrix `[m, n]`.
+        constant: the constant matrix C, `[m, n]`.
     """
     from scipy.sparse.linalg import LinearOperator, gmres
 

@@ -8,7 +8,7 @@ import numpy as np
 
 from ..families.base import Array
 from .sampled_floor import Floor, probed_floor, sign_probes
-from .schedule import Schedule
+from .schedule import Schedule, prompt_slopes
 
 _LEFT = 1e-10
 """`ErrorProcess.variances` truncates its series when the remainder is below this fraction of the sum."""
@@ -29,7 +29,7 @@ class ErrorProcess:
         eta: the step sizes η, `[N]`.
         noise: the variance v_j of each player's message mean, `[N]`.
         w: the sparse matrix W of message weights, `[N, N]`.
-        schedule: the schedule. Only its clock and its `fresh` flag are used.
+        schedule: the schedule. Only its clock, its reading and its `fresh` flag are used.
         radius: the spectral radius of A.
     """
 
@@ -57,6 +57,13 @@ class ErrorProcess:
     def memory(self) -> float:
         """The number of rounds, 1 / (1 − ρ(A)²), over which noise accumulates."""
         return 1 / max(1 - self.radius**2, _LEFT)
+
+    def slopes(self, values: Any) -> Any:
+        """Returns the slopes of the log-error along the modes with these eigenvalues of A.
+
+        For overlapping moves with unequal steps, the modes do not separate, and the slopes are those of the mean step.
+        """
+        return prompt_slopes(values, 1 - float(self.update.diagonal().mean()), self.schedule)
 
     def variances(self) -> Array:
         """Returns each player's stationary variance in rounds, the diagonal of Σ_t A^t L Lᵀ A^tᵀ, `[N]`."""
@@ -112,7 +119,7 @@ class ErrorProcess:
                 break
             basis[k] = x / length
         values, vectors = np.linalg.eig(h[:k, :k].T)
-        kept = np.abs(values) if self.schedule.clock == "rounds" else np.exp(values.real - 1)
+        kept = np.exp(self.slopes(values))
         return float(norm * (np.abs(vectors[0]) * kept**time).max())
 
 
@@ -121,6 +128,18 @@ def update_matrix(eta: Array, w: Any) -> Any:
     from scipy.sparse import csr_array, diags_array
 
     return csr_array(diags_array(1 - eta) + diags_array(eta) @ csr_array(w))
+
+
+def overlapping_update(own: Any, received: Any) -> Any:
+    """Returns the sparse update matrix, `[2D, 2D]`, of moves that read their messages at their start.
+
+    The update matrix, `[D, D]`, is the sum of `own`, which acts on a player's own error, and `received`. The state
+    consists of the errors e and of the parts r that the moves in progress have read. When a player's clock ticks, e ←
+    `own` e + r and r ← `received` e. The slopes on Poisson clocks are therefore the eigenvalues minus 1.
+    """
+    from scipy.sparse import block_array, csr_array, eye_array
+
+    return block_array([[csr_array(own), eye_array(own.shape[0])], [csr_array(received), None]], format="csr")
 
 
 def dense_update(eta: Array, w: Array) -> Array:

@@ -20,12 +20,12 @@ from ..game import Game, decreasing_steps, step_sizes
 from ..training_weights import weights_with_echo
 from .covariance import MOST_SOLVED, stationary_covariance
 from .equilibrium import ClosedForm, NoClosedFormError, is_of_bits, rms
-from .error_process import ErrorProcess, update_matrix
+from .error_process import ErrorProcess, overlapping_update, update_matrix
 from .joint_tables import Linearised, TableClosedForm, closed_form_of
 from .message_noise import effective_rows, has_plain_noise, row_variances
 from .replays.result import Replay
 from .sampled_floor import walked_floor
-from .schedule import Schedule, mode_rates
+from .schedule import Schedule, mode_rates, prompt_slopes, settling_time
 from .simulated_floor import simulate_schedule
 
 _ROUNDING = 1e-9
@@ -51,12 +51,12 @@ class Mode:
     Arguments:
         vector: the unit vector v, `[N]`, with vᴴW = λvᴴ. For joint tables, v has one entry for each cell of all tables,
             `[D]`, and is an eigenvector of the linearised update matrix A.
-        rate: the decay rate, which is the slope of log‖vᴴ(μ − μ*)‖ per unit of time. It assumes that every message
-            arrives before the next move.
+        rate: the decay rate, which is the slope of log‖vᴴ(μ − μ*)‖ per unit of time. It assumes that no message is
+            delayed or lost.
         noise: the predicted stationary root mean square of ‖vᴴ(μ − μ*)‖, with the norm over all statistics; None if
             unknown.
-        after: the time, in moves per player, from which the decay is a single exponential. It is above 0 only for joint
-            tables.
+        after: the time, in moves per player, from which the decay is a single exponential. It is above 0 for joint
+            tables, and for moves on Poisson clocks that read at their start.
     """
 
     vector: Any
@@ -83,8 +83,8 @@ class Prediction:
         schedule: the schedule to which the prediction applies.
         spectral_radius: the spectral radius ρ(W) of the matrix of message weights. The diagonal of W holds the weight
             that each player gives to its own last message (`Gossip.echo`).
-        asymptotic_rate: the slope of the log-error for a generic initial state. It is log ρ in rounds and ρ − 1 on
-            Poisson clocks; see `mode_rates` for other schedules.
+        asymptotic_rate: the slope of the log-error for a generic initial state. It is log ρ in rounds and √ρ − 1 on
+            Poisson clocks, or ρ − 1 if moves read at their end; see `mode_rates` for other schedules.
         rate: the slope of the slowest measurable mode, or `asymptotic_rate` if no mode is measurable. A mode is
             measurable if its amplitude stays 5 times above its noise for at least 3 units of time. `rate` differs from
             `asymptotic_rate` if the initial error is orthogonal to the slowest mode. This happens when players start
@@ -173,8 +173,15 @@ def predict(
     if covariance is None and schedule.clock != "rounds" and (mode is not None or (factor or np.inf) < _NEARLY):
         mode, value, factor = _measurable_mode(closed_form, process, _covariance(game, closed_form, schedule))
     factor = factor if has_plain_noise(game) else None
-    asymptotic = _slope(slowest, eta, schedule)
-    rate = asymptotic if mode is None else _slope(value, eta, schedule)
+    if schedule.prompt:
+        asymptotic = _slowest_prompt_slope(process.update, slowest, schedule)
+    else:
+        asymptotic = _slope(slowest, process)
+    rate = asymptotic if mode is None else _slope(value, process)
+    if rate is None and abs(value - slowest) < _ROUNDING:
+        rate = asymptotic
+    if mode is not None and schedule.overlapping:
+        mode = _settled(mode, value, process, closed_form.start - closed_form.equilibrium)
     prediction = Prediction(schedule, radius, asymptotic, rate, mode=mode, samples_factor=factor)
     floors = None
     if schedule.prompt and covariance is not None:
@@ -190,7 +197,8 @@ def prompt_rate(game: Game, closed_form: ClosedForm, schedule: Schedule) -> floa
     """Returns only the `asymptotic_rate` that `predict` gives on the clock of a schedule, without delay or loss."""
     if not _is_linear(game, closed_form) or decreasing_steps(game).any():
         return None
-    return _prompt_slope(spectral_radius(update_matrix(step_sizes(game), closed_form.listening)), schedule)
+    update = update_matrix(step_sizes(game), closed_form.listening)
+    return _slowest_prompt_slope(update, spectral_radius(update), schedule)
 
 
 def _is_linear(game: Game, closed_form: ClosedForm) -> bool:
@@ -218,24 +226,51 @@ _SHORTEST = 3.0
 """The shortest time, in moves per player, for which a mode must stay above its noise to count as measurable."""
 
 
-def _slope(value: complex, eta: Array, schedule: Schedule) -> float | None:
+def _slope(value: complex, process: ErrorProcess) -> float | None:
     """Returns the slope of the log-error over time for one eigenvalue, or None if no formula applies.
 
     `value` is an eigenvalue of the update matrix I − diag(η) + diag(η) W, where η holds the step sizes and W holds the
     message weights.
     """
+    eta = process.eta
+    schedule = process.schedule
     if schedule.prompt:
-        return _prompt_slope(value, schedule)
+        is_exact = not schedule.overlapping or _has_equal_steps(process.update)
+        return _prompt_slope(value, process) if is_exact else None
     if (eta != eta[0]).any():
         return None
     size = float(eta[0])
     return next(iter(mode_rates((value - 1 + size) / size, size, schedule)), None)
 
 
-def _prompt_slope(value: complex, schedule: Schedule) -> float | None:
-    if schedule.clock == "rounds":
-        return float(np.log(abs(value))) if abs(value) > _ROUNDING else None
-    return float(np.real(value)) - 1
+def _prompt_slope(value: complex, process: ErrorProcess) -> float | None:
+    vanishes = process.schedule.clock == "rounds" and abs(value) <= _ROUNDING
+    return None if vanishes else float(process.slopes(value))
+
+
+def _slowest_prompt_slope(update: Any, radius: float, schedule: Schedule) -> float | None:
+    """Returns the slope of the slowest mode without delay or loss, given the update matrix and its spectral radius."""
+    from scipy.sparse import diags_array
+
+    if schedule.clock == "rounds" and radius <= _ROUNDING:
+        return None
+    kept = update.diagonal()
+    if schedule.overlapping and not _has_equal_steps(update):
+        own = diags_array(kept)
+        return spectral_radius(overlapping_update(own, update - own)) - 1
+    return float(prompt_slopes(radius, 1 - kept[0], schedule))
+
+
+def _has_equal_steps(update: Any) -> bool:
+    """Returns whether all players keep the same fraction of their own error in a move."""
+    return bool(np.ptp(update.diagonal()) < _ROUNDING)
+
+
+def _settled(mode: Mode, value: complex, process: ErrorProcess, error: Array) -> Mode:
+    """Postpones the measurement of a mode until its faster start has passed, if the mode is still measurable then."""
+    size = 1 - float(process.update.diagonal().mean())
+    after = settling_time((value - 1 + size) / size, size, process.schedule.lossless) if size else 0.0
+    return replace(mode, after=after) if is_measurable(mode, error * np.exp(mode.rate * after)) else mode
 
 
 def _measurable_mode(
@@ -256,7 +291,7 @@ def _measurable_mode(
     error = closed_form.start - closed_form.equilibrium
     factors = list[float]()
     for values, vectors in _eigenvectors(process.update.T, schedule):
-        rates, factors, noises = [_prompt_slope(value, schedule) for value in values], [], []
+        rates, factors, noises = [_prompt_slope(value, process) for value in values], [], []
         for rate, k in sorted(((rate, k) for k, rate in enumerate(rates) if rate is not None), reverse=True):
             vector, noise = vectors[:, k].conj(), None
             if covariance is not None:
@@ -350,7 +385,7 @@ def _with_sparse_floors(prediction: Prediction, process: ErrorProcess) -> Predic
         variances, floor = process.probed(rng)
         prediction = replace(prediction, floors=np.sqrt(variances))
     elif (process.eta == 1).all() and not process.schedule.fresh and not process.w.diagonal().any():
-        floor = walked_floor(process.w, process.noise, rng)
+        floor = walked_floor(process.w, process.noise, rng, process.schedule.read_at)
     else:
         return prediction
     return replace(prediction, noise_floor_rms=floor.rms, floor_error=floor.standard_error)
@@ -398,8 +433,9 @@ def predict_tables(game: Game, schedule: Schedule, closed_form: TableClosedForm)
     """Predicts the convergence rate and the noise floor of a game of joint tables near its fixed point.
 
     In rounds without delay or loss, the rate is log ρ(A) for the linearised update A, and the floors follow from Σ = A
-    Σ Aᵀ + noise. On Poisson clocks without delay or loss, only the rate max Re λ(A) − 1 is predicted. There is no
-    prediction for other schedules, decreasing step sizes, non-isolated equilibria (ρ(A) = 1) or more than 1,500 cells.
+    Σ Aᵀ + noise. On Poisson clocks without delay or loss, only the rate max Re λ(A) − 1 is predicted, where A is
+    the `overlapping_update` if moves read at their start. There is no prediction for other schedules, decreasing step
+    sizes, non-isolated equilibria (ρ(A) = 1) or more than 1,500 cells.
 
     The rate is measured along the mode of the largest eigenvalue. The measurement starts when the slope of the
     log-error in noise-free play is within 2 % of the predicted rate. From then on, the mode must stay 5 times above its
@@ -413,10 +449,14 @@ def predict_tables(game: Game, schedule: Schedule, closed_form: TableClosedForm)
         linear = Linearised.of(closed_form.game, closed_form.equilibrium)
     except TableSizeError:
         return unknown
-    values, vectors = np.linalg.eig(linear.tangent.T)
     if schedule.clock != "rounds":
-        rate = float(values.real.max()) - 1
+        update = linear.tangent
+        if schedule.overlapping:
+            own = np.where(linear.owner[:, None] == linear.owner, update, 0.0)
+            update = overlapping_update(own, update - own).toarray()
+        rate = float(np.linalg.eigvals(update).real.max()) - 1
         return Prediction(schedule, radius, rate, rate) if rate < -_ROUNDING else unknown
+    values, vectors = np.linalg.eig(linear.tangent.T)
     slowest = int(np.abs(values).argmax())
     size = float(np.abs(values[slowest]))
     if not 0 < size < 1 - _ROUNDING:

@@ -18,6 +18,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..families.base import Array
+from .schedule import ReadAt
 
 _PROBES = (4, 64)
 """The minimum and maximum number of random sign vectors for Hutchinson's trace estimator."""
@@ -75,44 +76,47 @@ def probed_floor(x: Array, step: Callable[[Array], Array]) -> Floor:
         last, x = now, step(x)
 
 
-def walked_floor(w: Any, noise: Array, rng: np.random.Generator) -> Floor:
+def walked_floor(w: Any, noise: Array, rng: np.random.Generator, read_at: ReadAt) -> Floor:
     """Estimates the noise floor √(tr S / N) under Poisson clocks, for step size 1 and messages without delay.
 
     S is the stationary covariance of the parameters of the N players, and W holds the weights of the neighbours. v_i =
     V_i/n_i is the variance of the mean of a message of player i, which has n_i rows of variance V_i.
 
-    The covariance T of the players' latest messages solves 2T_ik = (WT)_ik + (TWᵀ)_ik for i ≠ k and T_ii = (WTWᵀ)_ii +
-    v_i, and S_ii = T_ii − v_i. Forming T would need N² entries, but T_ik is also the expected reward of two random
-    walks that start at i and k. While they are apart, one of them, chosen by a fair coin, takes a step according to W.
-    When both are at i, they earn v_i and both take a step. A walk at i stops with probability α_ii, which ends the
-    pair. Both walks of a pair start at the same random player, and this first meeting earns nothing. The mean reward of
-    such pairs is tr S / N.
+    If moves read at their end, the covariance T of the players' latest messages solves 2T_ik = (WT)_ik + (TWᵀ)_ik for i
+    ≠ k and T_ii = (WTWᵀ)_ii + v_i, and S_ii = T_ii − v_i. Forming T would need N² entries, but T_ik is also the
+    expected reward of two random walks that start at i and k. While they are apart, one of them, chosen by a fair coin,
+    takes a step according to W. When both are at i, they earn v_i and both take a step. A walk at i stops with
+    probability α_ii, which ends the pair. Both walks of a pair start at the same random player, and this first meeting
+    earns nothing. The mean reward of such pairs is tr S / N.
+
+    If moves read at their start, a walk needs two steps at each player. The first leads from the player's message to
+    what its move had read, and the second to the message of a sender. Only walks that meet at a message earn v_i.
     """
     if not w.nnz:
         return Floor(0.0, 0.0)
     sums = np.concatenate([[0.0], np.cumsum(w.data, dtype=np.float64)])  # one search then finds an edge of any row
 
-    def onward(at: NDArray[Any]) -> NDArray[Any]:
-        """Advances random walks by one step from the players `at`, and returns the players that they reach.
-
-        The result is −1 for a walk that stops.
-        """
+    def advance(players: NDArray[Any], at_message: NDArray[Any], moving: NDArray[Any]) -> None:
+        """Advances the `moving` walks by one step, in place. The player of a walk that stops becomes −1."""
+        leaving = moving & ~at_message if read_at == "start" else moving
+        at = players[leaving]
         edge = np.searchsorted(sums, sums[w.indptr[at]] + rng.random(len(at)), side="right") - 1
-        return np.where(edge >= w.indptr[at + 1], -1, w.indices[np.minimum(edge, w.nnz - 1)])
+        players[leaving] = np.where(edge >= w.indptr[at + 1], -1, w.indices[np.minimum(edge, w.nnz - 1)])
+        at_message[moving] = leaving[moving]
 
-    first = rng.integers(0, len(noise), size=_PAIRS)
     gained = np.zeros(_PAIRS)
-    pair, here, there = np.arange(_PAIRS), first, first.copy()
+    pair = np.arange(_PAIRS)
+    players = np.tile(rng.integers(0, len(noise), size=_PAIRS), (2, 1))
+    at_message = np.zeros(players.shape, bool)
     while len(pair):
-        together = here == there
-        one = together | (rng.random(len(pair)) < 0.5)
-        other = together | ~one
-        here = np.where(one, onward(here), here)
-        there = np.where(other, onward(there), there)
-        alive = (here >= 0) & (there >= 0)
-        pair, here, there = pair[alive], here[alive], there[alive]
-        met = here == there
-        gained[pair[met]] += noise[here[met]]
+        coin = rng.random(len(pair)) < 0.5
+        advance(players, at_message, np.stack([coin, ~coin]) | (players[0] == players[1]))
+        alive = (players >= 0).all(axis=0)
+        pair = pair[alive]
+        players = players[:, alive]
+        at_message = at_message[:, alive]
+        met = (players[0] == players[1]) & at_message.all(axis=0)
+        gained[pair[met]] += noise[players[0, met]]
     return _estimate(gained)
 
 

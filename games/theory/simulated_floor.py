@@ -73,5 +73,8 @@ def _newest_heard(listening: Array, speaking: Array, schedule: Schedule, rng: np
     """
     arrives = np.flatnonzero(rng.random(len(speaking) + 1) < schedule.delivery)
     sent = np.concatenate([[0.0], speaking])[arrives]
-    latest = np.searchsorted(sent + schedule.delay, listening, "left")  # a simultaneous arrival is too late
+    if schedule.read_at == "start":  # A move begins after the deliveries of its moment.
+        latest = np.searchsorted(sent + schedule.delay, np.concatenate([[0.0], listening[:-1]]), "right")
+    else:  # A move ends before them.
+        latest = np.searchsorted(sent + schedule.delay, listening, "left")
     return np.concatenate([[-1], arrives])[latest]

@@ -12,7 +12,6 @@ from ...games.embedding.before_play import expected_linear_game
 from ...games.messages.encoding import message_bytes
 from ...games.theory.equilibrium import ClosedForm
 from ...games.theory.message_size import MessageSize, rows_for_error, search_rows
-from ...games.theory.schedule import Schedule
 from ...topology.graph import used_edges
 from ..convergence.forecast.simulating import expected_run
 from ..convergence.reference.costs import has_hostile
@@ -131,7 +130,7 @@ def _floor_as_played(engine: BaseEngine, game: Game, known: Prediction, moves: i
         return predict_as_played(engine, sized, moves=moves).noise_floor_rms
 
     def formula(sized: Game) -> float | None:
-        return predict(sized, Schedule(known.schedule.clock, fresh=known.schedule.fresh)).noise_floor_rms
+        return predict(sized, replace(known.schedule.lossless, fresh=known.schedule.fresh)).noise_floor_rms
 
     floor, stand_in = known.noise_floor_rms, engine.stand_in(game)
     if floor is None:

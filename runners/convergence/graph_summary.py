@@ -12,7 +12,7 @@ from ...games.fleet.prediction import FleetSchedule, predict_fleet
 from ...games.theory.equilibrium import ClosedForm
 from ...games.theory.joint_tables import closed_form_or_none
 from ...games.theory.prediction import game_radius
-from ...games.theory.schedule import Schedule
+from ...games.theory.schedule import Schedule, prompt_slopes
 from ...games.training_weights import unreached_players
 from ...topology import (
     UnanchoredError,
@@ -35,6 +35,8 @@ def describe(schedule: Schedule) -> str:
     if not schedule.known:
         return "a schedule without a formula"
     words = ["rounds" if schedule.clock == "rounds" else "Poisson clocks"]
+    if schedule.read_at == "end" and (schedule.clock == "poisson" or schedule.delay):
+        words.append("moves read at their end")
     if schedule.delay:
         words.append(f"delay {schedule.delay:.3g}")
     if schedule.delivery < 1:
@@ -74,7 +76,7 @@ def graph_figures(
     rho = spectral_radius(graph) if game is None else game_radius(game)
     predicted: dict[str, Any] = {
         "synchronous": {"rate": float(np.log(rho)) if rho > 0 else None, "noise_floor_rms": None},
-        "poisson": {"rate": rho - 1.0, "noise_floor_rms": None},
+        "poisson": {"rate": float(prompt_slopes(rho, 1.0, Schedule("poisson"))), "noise_floor_rms": None},
     }
     closed_form = None if game is None else closed_form_or_none(game)
     if game is not None and closed_form is not None:

@@ -42,7 +42,6 @@ _WAITING = {
     "play.mode=neighbours": "a barrier among neighbours",
     "play.deadline": "a deadline",
     "play.time_limit": "a limit of the simulated time",
-    "network.read_at": "a choice of network.read_at",
 }
 
 EXECUTION = {
@@ -129,9 +128,9 @@ def _in_actors(virtual: Support) -> Support:
 
 ENGINE_SUPPORT: dict[str, dict[str, Support]] = {
     "virtual": {
-        "asynchronous": _engine("virtual", {*_VIRTUAL, *_CHANGES, "network.read_at"}, "play.deadline"),
-        "synchronous": _engine("virtual", {*_VIRTUAL, *_CHANGES, "play.deadline"}, "network.read_at"),
-        "neighbours": _engine("virtual", {*_VIRTUAL, "play.mode=neighbours", "play.deadline"}, "network.read_at"),
+        "asynchronous": _engine("virtual", {*_VIRTUAL, *_CHANGES}, "play.deadline"),
+        "synchronous": _engine("virtual", {*_VIRTUAL, *_CHANGES, "play.deadline"}),
+        "neighbours": _engine("virtual", {*_VIRTUAL, "play.mode=neighbours", "play.deadline"}),
     },
     "rounds": {"synchronous": _engine("rounds", _BUILT_IN | {"play.workers", "private training"})},
     "ray": {"asynchronous": _engine("ray", _RAY | {"play.rate"}), "synchronous": _engine("ray", _RAY)},

@@ -62,7 +62,7 @@ class Timing(NamedTuple):
         timed: whether observations report the simulated time.
     """
 
-    network: Network = Network()
+    network: Network = Network(read_at="end")  # Nothing arrives during a round, so no message has to be held back.
     graphs: GraphSequence | None = None
     mode: Any = "asynchronous"
     deadline: float | None = None

@@ -191,10 +191,7 @@ def usage_of(runner: str, game: Game | FleetGame, **options: Any) -> Usage:
         return _fleet_usage(game, option("schedule"), option("measurements") or Measurements())
     setup = Setup(runner, option("mode", "asynchronous"))
     network = option("network")
-    settings = {
-        "network.read_at": network is not None and network.read_at != "end",
-        "play.deadline": option("deadline") is not None,
-    }
+    settings = {"play.deadline": option("deadline") is not None}
     if runner == "ray" and is_simulated(
         option("clock", "auto"), setup.mode, network, option("deadline"), option("time_limit")
     ):

@@ -213,7 +213,8 @@ def _build_fleet(experiment: Experiment, game: Game | FleetGame) -> Fleet:
     network = experiment.network
     clock: Literal["rounds", "poisson"] = "rounds" if play.mode == "synchronous" else "poisson"
     delay = network.latency.mean / network.compute.mean  # in moves
-    schedule = FleetSchedule(clock, experiment.gossip.fresh, delay, network.loss, experiment.gossip.fan_out)
+    gossip = experiment.gossip
+    schedule = FleetSchedule(clock, gossip.fresh, delay, network.loss, gossip.fan_out, read_at=network.read_at)
     require_listeners(game if isinstance(game, FleetGame) else as_arrays(game), schedule)
     return Fleet(schedule, play.every or 1.0, play.precision, play.workers)
 

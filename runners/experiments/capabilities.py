@@ -111,6 +111,7 @@ def _is_neutral(experiment: Experiment, key: str, value: Any) -> bool:
         "gossip.memory": experiment.gossip.keeps.window == 1,
         "network.latency": not has_latency,
         "network.compute.mean": has_latency,  # It is then the unit of the latency.
+        "network.read_at": True,  # It describes simulated asynchronous moves, and one network serves all schedules.
         "play.clock": value == "simulated" and experiment.play.runner == "virtual",
     }
     return neutral.get(key, False)

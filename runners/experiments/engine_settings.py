@@ -25,7 +25,8 @@ def engine_uses(experiment: Experiment, key: str) -> bool:
 def moves_in_step(experiment: Experiment) -> bool:
     """Returns whether all players move together and receive every message at once, whatever the mode is."""
     play = experiment.play
-    return play.runner in ("rounds", "virtual") and not given(experiment.network) and play.deadline is None
+    is_perfect = given(experiment.network).keys() <= {"read_at"}
+    return play.runner in ("rounds", "virtual") and is_perfect and play.deadline is None
 
 
 def automatic_clock(experiment: Experiment) -> Literal["simulated", "real"] | None:
@@ -56,6 +57,6 @@ def in_one_process(experiment: Experiment) -> Experiment:
         return experiment_of(reloadable_content(experiment), settings=["play.runner=virtual", "data.where=driver"])
     synchronous = experiment.play.mode == "synchronous"
     runner = "rounds" if synchronous and experiment.changes.kind == "none" else "virtual"
-    clock = [] if synchronous else ["network.compute.kind=exponential"]
+    clock = [] if synchronous else ["network.compute.kind=exponential", "network.read_at=end"]
     settings = [f"play.runner={runner}", "play.every=null", "play.workers=null", "data.where=driver", *clock]
     return experiment_of(reloadable_content(experiment), settings=settings)

@@ -13,7 +13,7 @@ from ...games import Game
 from ...games.exchange.settings import SERVER
 from ...games.game import specs_of
 from ...games.specs.task import has_timed_training
-from ...games.theory.schedule import Schedule
+from ...games.theory.schedule import ReadAt, Schedule
 from ...topology import GraphSequence
 from ...topology._support.phrases import abridged
 from ...topology._support.units import Dimension, Timed, quantity
@@ -163,9 +163,9 @@ class Network:
             equally.
         message_size: the size in bytes that is assumed for every message, in place of its actual size. A small model
             can thereby simulate the traffic of a large model.
-        read_at: when a move reads its mailbox in asynchronous play. With `end`, the compute time is a pause before an
-            instantaneous move, as with a Poisson clock. With `start`, messages that arrive during a move are left for
-            the next move, as on real machines. A player that waits for a round always reads at the start.
+        read_at: when a move reads its mailbox in asynchronous play. With `start`, messages that arrive during a move
+            are left for the next move, as on real machines. With `end`, the compute time is a pause before an
+            instantaneous move. A player that waits for a round always reads at the start.
         in_seconds: whether the unit of time is the second. Any value with a unit sets it to True. It only changes how
             results are labelled.
         example_time: the time that a player of speed 1 needs to train a personal network on one example, or None. If
@@ -188,7 +188,7 @@ class Network:
     uplink: float | Mapping[Any, float] | None
     downlink: float | Mapping[Any, float] | None
     message_size: float | None
-    read_at: Literal["end", "start"]
+    read_at: ReadAt
     in_seconds: bool
     example_time: float | None
 
@@ -207,7 +207,7 @@ class Network:
         uplink: float | str | Mapping[Any, float | str] | None = None,
         downlink: float | str | Mapping[Any, float | str] | None = None,
         message_size: float | str | None = None,
-        read_at: Literal["end", "start"] = "end",
+        read_at: ReadAt = "start",
         in_seconds: bool = False,
         example_time: float | str | None = None,
     ) -> None:
@@ -228,8 +228,8 @@ class Network:
             example_time=_positive(example_time, "time", "example_time"),
         )
         vars(self).update(in_seconds=in_seconds or self._has_unit_of_time())
-        if read_at not in ("end", "start"):
-            raise ValueError(f"read_at is {read_at!r}, expected end or start")
+        if read_at not in ("start", "end"):
+            raise ValueError(f"read_at is {read_at!r}, expected start or end")
         if not self.compute.average > 0:
             raise ValueError("compute times of moves are 0, expected a mean above 0")
         for player, factor in self.speed.items():
@@ -351,7 +351,7 @@ def training_lengthens_moves(network: Network, game: Game) -> bool:
 def schedule_of(network: Network, game: Game, *, changing: bool) -> Schedule:
     """Returns the `Schedule` that theoretical predictions assume for a discrete-event simulation.
 
-    The schedule consists of the kind of clock, the delay and the delivery probability.
+    The schedule consists of the kind of clock, the delay, the delivery probability and the moment of reading.
 
     The schedule is marked as unknown if no formula covers the network or the gossip policy.
 
@@ -361,7 +361,7 @@ def schedule_of(network: Network, game: Game, *, changing: bool) -> Schedule:
         changing: whether the graph changes during the run.
     """
     clock: Literal["rounds", "poisson"] = "rounds" if network.compute.kind == "constant" else "poisson"
-    unknown = Schedule(clock, known=False)
+    unknown = Schedule(clock, known=False, read_at=network.read_at)
     link = network.link
     gossip, *others = {spec.gossip for spec in specs_of(game)}
     if (
@@ -371,7 +371,6 @@ def schedule_of(network: Network, game: Game, *, changing: bool) -> Schedule:
         or any((network.events, network.partitions, network.has_bandwidth, link.duplication, link.loss == 1))
         or training_lengthens_moves(network, game)
         or network.routes is not None
-        or network.read_at != "end"
         or network.compute.kind not in ("constant", "exponential")
         or link.latency.kind != "constant"
     ):
@@ -385,4 +384,5 @@ def schedule_of(network: Network, game: Game, *, changing: bool) -> Schedule:
         if len(shares) != 1:
             return unknown  # The delivery probability differs between senders.
         arrives *= shares.pop()
-    return Schedule(clock, delay=link.latency.mean / network.compute.mean, delivery=arrives, fresh=gossip.fresh)
+    delay = link.latency.mean / network.compute.mean
+    return Schedule(clock, delay=delay, delivery=arrives, fresh=gossip.fresh, read_at=network.read_at)

@@ -14,7 +14,6 @@ from ....games.families.base import Array
 from ....games.game import specs_of, title_of
 from ....games.theory.equilibrium import ClosedForm, NoClosedFormError, root_mean_square
 from ....games.theory.prediction import prompt_rate
-from ....games.theory.schedule import Schedule
 from ....games.training_weights import unreached_players
 from ....topology import UnanchoredError, listening_matrix, validate
 from ...engines.observation import LazySequence, PlayerArrays
@@ -271,7 +270,7 @@ def _with_theory(evidence: Evidence, prediction: Prediction, known: ClosedForm |
 
 
 def _lossless_prediction(game: Game, closed_form: ClosedForm, prediction: Prediction) -> Prediction:
-    lossless = Schedule(prediction.schedule.clock)
+    lossless = prediction.schedule.lossless
     if prediction.schedule == lossless and _has_floors(prediction):
         return prediction
     return predict(game, lossless, closed_form=closed_form)

@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 from ....games.families.base import Array
 from ....games.game import specs_of
 from ....games.theory.equilibrium import root_mean_square, row_rms
-from ....games.theory.schedule import Schedule, mode_rates
+from ....games.theory.schedule import Schedule, mode_rates, prompt_slopes, update_eigenvalue
 from ....topology import listening_matrix, self_weights
 from ..monitor import average
 from .comparison import FALSE_ALARMS, SenderScores, critical, measured_slope
@@ -266,8 +266,8 @@ def _bottleneck(run: Evidence, rate: float | None) -> SignatureData | None:
     """Detects that lost or delayed messages reduce the convergence rate to less than half.
 
     The reference is the rate at which the same mode (component of the error) would decay without loss and delay, if
-    players moved at random Poisson times. This rate is 1 − |λ|, where λ is the eigenvalue of the mode. It is a lower
-    bound for the rate on any clock.
+    players moved at random Poisson times. This rate is 1 − |λ|, where λ is the eigenvalue of the mode, or 1 − √|λ| if
+    the moves of the run overlap. It is a lower bound for the rate on any clock.
     """
     lost, late = run.loss_and_delay
     if (1 - lost) / (1 + late) > _SLOWER:  # This bounds `explained` from below for every mode, and needs no prediction.
@@ -276,10 +276,13 @@ def _bottleneck(run: Evidence, rate: float | None) -> SignatureData | None:
     if ideal is None or ideal.rate is None or not ideal.rate < 0:
         return None
     lossless = ideal.rate if ideal.mode is None else ideal.mode.rate  # A replay may have put its losses into `rate`.
-    clock = float(np.exp(lossless)) - 1 if ideal.schedule.clock == "rounds" else lossless
-    rho = max(1 + clock, 0.0)
-    delayed = mode_rates(rho, 1.0, Schedule("poisson", delay=late))  # No rate is found for delays of hundreds of moves.
-    explained = (1 - lost) * (delayed[0] / (rho - 1) if delayed else 1 / late)
+    rho = max(update_eigenvalue(lossless, 1.0, ideal.schedule), 0.0)
+    clocks = Schedule("poisson", read_at="start" if ideal.schedule.overlapping else "end")
+    clock = float(prompt_slopes(rho, 1.0, clocks))
+    explained = 0.0
+    if lost < 1:
+        delayed = Schedule("poisson", delay=late, delivery=1 - lost, read_at=clocks.read_at)
+        explained = mode_rates(rho, 1.0, delayed)[0] / clock
     if explained > _SLOWER:
         return None
     if rate is None and run.means is not None and run.closed_form is not None and ideal.mode is not None:

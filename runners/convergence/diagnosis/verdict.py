@@ -14,7 +14,6 @@ from ....games.game import specs_of
 from ....games.phases import Phases
 from ....games.theory.equilibrium import ClosedForm, row_rms
 from ....games.theory.noise_bounds import variance_bound
-from ....games.theory.schedule import Schedule
 from ....games.training_weights import learned_weights
 from ....topology import GraphSequence
 from ....topology.graph import used_edges
@@ -109,7 +108,7 @@ class _Run:
             return reference.last_join_or_leave
         last = reference.closed_forms[period]
         if isinstance(last, ClosedForm):
-            schedule = Schedule(self.prediction.schedule.clock)
+            schedule = self.prediction.schedule.lossless
             floor = predict(self.final, schedule, closed_form=last).noise_floor_rms or 0.0
             while period and isinstance(earlier := reference.closed_forms[period - 1], ClosedForm):
                 if row_rms(last.errors(earlier.equilibrium)) > floor / 2:
@@ -176,7 +175,7 @@ def _of_embeddings(run: _Run, approach: Approach) -> DiagnosisData:
     # Without floors, no model error counts as a lag.
     evidence = gather(run.final, run.final_records, run.reference.prediction)
     if not run.reference.changing and run.prediction.replay is not None:
-        lossless = Schedule(run.prediction.schedule.clock)
+        lossless = run.prediction.schedule.lossless
         evidence = replace(evidence, ideal=partial(predict, cast("Game", approach.curve.reference.game), lossless))
     _, rate = approach.rates()
     return classify(evidence, () if rate is None else (rate,), settling=approach.verdict, confirm=lambda _: ())

@@ -18,10 +18,11 @@ from ....games.theory.graph_design.mixing import HELD
 from ....games.theory.prediction import game_radius
 from ....games.theory.replays.move_inputs import ReplayError
 from ....games.theory.replays.move_log import MoveLog
+from ....games.theory.schedule import Schedule, prompt_slopes
 from ....games.training_weights import clip_bounds, filters_rows, weights_change
 from ....topology.graph import used_edges
 from ...engines.base import BaseEngine
-from ...engines.clocks import Clock
+from ...engines.clocks import ROUNDS, Clock
 from ...engines.local.pilot import sized_pilot
 from ..monitor import log_moves
 from ..reference.base import Reference
@@ -120,8 +121,14 @@ def _reference(game: Game, linear: Game, engine: BaseEngine) -> Reference:
 
 def _slowest_rate(game: Game, engine: BaseEngine) -> float:
     """Returns the rate of the slowest mode. If the schedule has no formula, it is that of Poisson clocks."""
-    rate = predict(game, engine.played_schedule(game)).asymptotic_rate
-    return (game_radius(game) - 1) * float(step_sizes(game).min()) if rate is None else rate
+    schedule = engine.played_schedule(game)
+    rate = predict(game, schedule).asymptotic_rate
+    if rate is not None:
+        return rate
+    has_rounds = Clock.of(engine).time_unit == ROUNDS  # No message of a round waits for a move in progress.
+    clocks = Schedule("poisson", read_at="end" if has_rounds else schedule.read_at)
+    eta = float(step_sizes(game).min())
+    return float(prompt_slopes(1 - eta + eta * game_radius(game), eta, clocks))
 
 
 def _wanted_length(run: ExpectedRun, target: float | None) -> int:

@@ -15,7 +15,6 @@ from numpy.typing import NDArray
 from ....games import Game, predict
 from ....games.families.base import Array
 from ....games.theory.equilibrium import ClosedForm
-from ....games.theory.schedule import Schedule
 from ..diagnosis.comparison import judged
 from ..diagnosis.evidence import player_titles
 from ..diagnosis.findings import ComparisonData, Finding
@@ -328,7 +327,7 @@ class Approach:
         elif curve.replay is not None:
             return np.asarray(np.nanmean(curve.replay.variances, axis=1))
         else:
-            prediction = predict(self._game, Schedule(curve.reference.prediction.schedule.clock))
+            prediction = predict(self._game, curve.reference.prediction.schedule.lossless)
         return np.full(len(curve.times), (prediction.noise_floor_rms or 0.0) ** 2)
 
     @cached_property

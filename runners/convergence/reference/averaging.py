@@ -25,8 +25,8 @@ class Factor(NamedTuple):
 def predicted_factor(game: Game, schedule: Schedule) -> Factor | None:
     """Predicts the factor of a game on a fixed graph without local training.
 
-    The result is None except for D-PSGD in rounds and pairwise averaging on Poisson clocks. It is also None with delay
-    or loss, and if messages are rounded or falsified.
+    The result is None except for D-PSGD in rounds and pairwise averaging on Poisson clocks whose moves read at their
+    end, so that an exchange is atomic. It is also None with delay or loss, and if messages are rounded or falsified.
     """
     exchange = game.exchange
     if exchange is None or exchange.bits is not None or exchange.fine_tune:
@@ -36,7 +36,7 @@ def predicted_factor(game: Game, schedule: Schedule) -> Factor | None:
     method = exchange.loaded
     if isinstance(method, DPSGD) and method.aggregation == "mean" and schedule.clock == "rounds":
         return _of_matrix(game)
-    if isinstance(method, PairwiseAveraging) and schedule.clock == "poisson":
+    if isinstance(method, PairwiseAveraging) and schedule.clock == "poisson" and schedule.read_at == "end":
         return _of_random_pairs(game)
     return None
 

@@ -169,7 +169,7 @@ def _of_phases(game: Game, graphs: GraphSequence | None, phases: Phases) -> Refe
 def _of_long_run(game: Game, schedule: Schedule, graphs: GraphSequence, long_run: LongRun | None) -> Reference:
     _games_on(game, graphs)
     if long_run is None:
-        unknown = Prediction(Schedule(schedule.clock, known=False), game_radius(game), long_run="unknown")
+        unknown = Prediction(replace(schedule.lossless, known=False), game_radius(game), long_run="unknown")
         return Reference("long-run mean", game, unknown, graphs=graphs)
     closed_forms = [long_run.closed_form]
     return Reference("long-run mean", game, long_run.prediction, closed_forms, graphs=graphs, long_run=long_run)

@@ -18,7 +18,7 @@ from ....games.theory.replays.move_inputs import ReplayError
 from ....games.theory.replays.move_log import MoveLog
 from ....games.theory.replays.replay import replay
 from ....games.theory.replays.result import Replay
-from ....games.theory.schedule import settling_time
+from ....games.theory.schedule import settling_time, update_eigenvalue
 from ...engines.observation import PlayerArrays
 from ..diagnosis.comparison import is_certain, measured_slope
 from ..measurement import Measurement
@@ -105,12 +105,14 @@ def _delayed_mode(reference: Reference) -> Mode | None:
     """
     game, prediction = reference.game, reference.prediction
     mode, rate, schedule = prediction.mode, prediction.rate, prediction.schedule
-    if mode is None or schedule.prompt or not isinstance(game, Game):  # `predict_fleet` includes delay and loss.
+    if mode is None or not isinstance(game, Game):  # `predict_fleet` includes delay and loss.
         return mode
     if rate is None:
         return None
+    if schedule.prompt:
+        return replace(mode, rate=rate)
     eta = game.specs[game.players[0]].step.size  # The rate is known only if all step sizes are equal.
-    kept = np.exp(mode.rate) if schedule.clock == "rounds" else 1 + mode.rate
+    kept = update_eigenvalue(mode.rate, eta, schedule)
     return replace(mode, rate=rate, after=mode.after + settling_time((kept - 1 + eta) / eta, eta, schedule))
 
 

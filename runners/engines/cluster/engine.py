@@ -21,7 +21,8 @@ from .checkpointing import ClusterCheckpointing
 from .deployment import Deployment
 from .driver.releases import draw_releases
 
-_POISSON = Network(compute=Duration("exponential"))
+_POISSON = Network(compute=Duration("exponential"), read_at="end")
+"""The timing of asynchronous play in real time, where a player pauses, and then reads its messages and moves."""
 
 
 @final

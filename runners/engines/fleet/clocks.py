@@ -112,6 +112,8 @@ class Clocks:
     - Event times alone determine which message a move reads. The content of messages plays no part. The dependencies
       between moves are therefore known in advance, and independent moves are made together as array operations.
 
+    If moves read at their start, a tick ends the move that read at the player's previous tick, and reads for the next.
+
     The length of a slice is not a discretisation step: every length simulates the same process. The length is chosen so
     that the constant delay is a whole number of slices. If a message is published at some offset within a slice, it
     therefore arrives at the same offset within a later slice.
@@ -119,7 +121,7 @@ class Clocks:
     Arguments:
         seed: the seed of all random streams.
         dtype: float32 or float64.
-        schedule: the delay, loss, fan-out and batch policy.
+        schedule: the delay, loss, fan-out, batch policy and moment of reading.
         blocks: the thread pool that processes blocks of players.
     """
 
@@ -155,6 +157,10 @@ class Clocks:
         self._arrivals = np.zeros(channels, np.int64)
         self._heard = np.zeros(channels, bool)  # `_arrivals > 0`, kept because every slice scans it
         self._on_the_way: deque[Deliveries] = deque()  # one entry for each slice
+        # What the moves in progress have read: the weighted sum of the messages, and the sum of all weights.
+        self._in_progress: dict[str, NDArray[Any]] = {}
+        if schedule.read_at == "start":
+            self._in_progress = {"read": np.zeros_like(self.mean), "total": game.self_weights.astype(np.float64)}
         everyone = np.arange(game.size)
         self._opening: Deliveries | None = self._announce(everyone, np.zeros(game.size))
         self._publish(self._opening, everyone, everyone, self.mean)
@@ -186,6 +192,8 @@ class Clocks:
             if self._opening is not None and self._slices >= self._lag:  # the messages of time 0 arrive now
                 self._hold(self._opening)
                 self._opening = None
+                if self._in_progress and not self._lag:
+                    self._begin_first_moves()
             # The N clocks are one clock of rate N. Sample its ticks, then assign them to players.
             count = int(self._rng.poisson(self._length * self._game.size))
             moment = np.sort(self._rng.random(count)) * self._length
@@ -229,7 +237,15 @@ class Clocks:
             "steps": self._steps,
             "held": self._held,
             "arrivals": self._arrivals,
+            **self._in_progress,
         }
+
+    def _begin_first_moves(self) -> None:
+        """Lets all players read the messages that arrive at time 0."""
+        channel = np.arange(self._game.edges) if self._by_edge else self._speakers
+        weights = _matrix(self._weights * self._heard[channel], channel, self._in_starts, len(self._held))
+        self._in_progress["read"][...] = weights @ self._held
+        self._in_progress["total"] += weights.sum(axis=1)
 
     def _announce(self, player: Ints, moment: NDArray[np.float64]) -> Deliveries:
         """Returns the `Deliveries` of the messages that these moves publish, after applying fan-out and loss.
@@ -265,8 +281,8 @@ class Clocks:
     ) -> None:
         """Makes all moves of a time slice, in batches of moves that do not depend on each other; see `_levels`.
 
-        From each neighbour, a move reads the newest message that arrived earlier in this slice. If there is none, it
-        reads the message that was stored when the slice began.
+        At a tick, a player reads the newest message of each neighbour that arrived earlier in this slice. If there is
+        none, it reads the message that was stored when the slice began.
         """
         edges, ends = _ranges(self._in_starts[player], self._in_starts[player + 1])
         channel = edges if self._by_edge else self._speakers[edges].astype(np.int64)
@@ -288,8 +304,24 @@ class Clocks:
             moves = order[low:high]
             picked, starts = _ranges(ends[moves], ends[moves + 1])
             mean = self._read(weights[picked], channel[picked], delivery[picked], starts, arriving)
-            self._step(player[moves], mean, own[moves], None if total is None else total[moves])
+            used = None if total is None else total[moves]
+            if self._in_progress:
+                mean, used = self._exchange_readings(player[moves], mean, used)
+            self._step(player[moves], mean, own[moves], used)
             self._publish(published, moves, player[moves], mean)
+
+    def _exchange_readings(
+        self, players: Ints, read: NDArray[Any], total: NDArray[Any] | None
+    ) -> tuple[NDArray[Any], NDArray[Any] | None]:
+        """Stores what the players have read for their next moves, and returns what their ending moves had read.
+
+        `read` and `total` are the arguments `mean` and `total` of `_step`.
+        """
+        earlier_read = self._in_progress["read"][players]
+        earlier_total = self._in_progress["total"][players]
+        self._in_progress["read"][players] = read
+        self._in_progress["total"][players] = 1.0 if total is None else total
+        return earlier_read, None if (earlier_total == 1).all() else earlier_total
 
     def _read(
         self, weights: NDArray[Any], channel: Ints, delivery: Ints, starts: Ints, arriving: Deliveries | None

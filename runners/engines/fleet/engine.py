@@ -53,10 +53,11 @@ class Fleet(BuiltInEngine):
         return prediction_schedule(game, self.schedule or fleet_schedule(game))
 
     def stand_in(self, game: Game) -> StandIn:
-        """Returns a `Virtual` engine with the clocks, delay, loss and fan-out of the schedule."""
+        """Returns a `Virtual` engine with the clocks, delay, loss, fan-out and reading of the schedule."""
         schedule = self.schedule or fleet_schedule(game)
         clock = Duration("exponential" if schedule.clock == "poisson" else "constant")
-        network = Network(compute=clock, link=Link(Duration("constant", schedule.delay), loss=schedule.loss))
+        link = Link(Duration("constant", schedule.delay), loss=schedule.loss)
+        network = Network(compute=clock, link=link, read_at=schedule.read_at)
         return StandIn(Virtual(network), gossip={"fan_out": schedule.fan_out, "fresh": schedule.fresh})
 
     def checkpointing(self, storage: RunStorage) -> Checkpointing[BaseEngine]:

@@ -48,8 +48,8 @@ def fleet(
     η_t)μ + η_t m. Here μ̂ holds the mean statistics of the private rows, D holds the self-weights, W holds the weights
     of the neighbours, and η_t is the step size.
 
-    On Poisson clocks, one player at a time makes this update with the newest y_j that it has received. With independent
-    rows, floating-point rounding is the only approximation; see
+    On Poisson clocks, one player at a time makes this update with the newest y_j that it had received when its move
+    began (`FleetSchedule.read_at`). With independent rows, floating-point rounding is the only approximation; see
     docs/explanation/engines.md#the-vectorised-engine-fleet.
 
     Arguments:

@@ -180,8 +180,6 @@ class Virtual(_InProcess):
         network = self.network or Network()
         if training_lengthens_moves(network, game):
             return None
-        if self.mode != "asynchronous":  # `read_at` has no effect, and the substitute must not warn about it again.
-            network = replace(network, read_at="end")
         engine = Virtual(network, self.graphs, mode=self.mode, deadline=self.deadline)
         return StandIn(engine, sizes_matter=network.has_bandwidth and network.message_size is None)
 

@@ -18,7 +18,7 @@ from ....topology import GraphSequence
 from ...network.settings import Network
 from ..measurements import Measurements
 from ..observation import Observation, require_whole
-from ..pause import Pause, Resume, Wanted, saved_state
+from ..pause import Pause, Resume, Timing, Wanted, saved_state
 from ..usage import checked
 from .executor import OnDelivery
 from .simulation import Simulation
@@ -140,7 +140,7 @@ def rounds(
         with limited_threads(min((player.threads or 1 for player in players), default=1)):
             return list(pool.map(function, players))
 
-    simulation = Simulation(game, seed, Network(), each=side_by_side if workers > 1 else map)
+    simulation = Simulation(game, seed, Timing().network, each=side_by_side if workers > 1 else map)
     simulation.on_delivery = on_delivery
     try:
         for stop in Timetable(moves, every, measurements or Measurements(), keep_states).stops(simulation, resume):

@@ -33,8 +33,8 @@ class Transport:
         wire: a function that returns the random generator of a sender.
         latency_of: a function that takes a `Duration`, and returns the function that draws latencies from it.
         counts: the message counter, whose entries `lost` and `replaced` this object increases.
-        waiting: the synchronisation rule, which is notified when a transfer begins and when it ends. It is None if no
-            player waits.
+        barrier: the synchronisation rule, which is notified when a transfer begins and when it ends. It is None if no
+            player waits for rounds.
 
     Attributes:
         cut: the edges that are down.
@@ -48,7 +48,7 @@ class Transport:
         wire: Callable[[Hashable], np.random.Generator],
         latency_of: Callable[[Duration], Callable[..., float]],
         counts: Counter[str],
-        waiting: Waiting | None,
+        barrier: Waiting | None,
     ) -> None:
         self._network = network
         self._queue = queue
@@ -56,16 +56,16 @@ class Transport:
         self._wire = wire
         self._latency_of = latency_of
         self._counts = counts
-        self._waiting = waiting
+        self._barrier = barrier
         self._unit = network.compute.average
         self._sized = network.has_bandwidth
         self._shared = None
         if network.uplink or network.downlink:
             rates = self._rates(network.uplink), self._rates(network.downlink)
-            replaces = waiting is None or not waiting.needs_every_message
+            replaces = barrier is None or not barrier.needs_every_message
             self._shared = SharedLinks(queue, order, *rates, self._size, replaces=replaces)
         self._paths = defaultdict[Hashable, dict[Hashable, _Path]](dict)  # by sender and receiver
-        self._common_delay = _common_delay(network) if waiting is None else None
+        self._common_delay = _common_delay(network) if self._barrier is None else None
         self.cut = set[Edge]()
 
     def _rates(self, given: float | Mapping[Hashable, float] | None) -> dict[Hashable, float]:
@@ -91,25 +91,25 @@ class Transport:
         if shared is None:
             self._dispatch(transfers, self._queue.time)
             return
-        waiting = self._waiting
+        barrier = self._barrier
         for transfer in transfers:
             if transfer.message is None or not shared.limit(transfer.sender, transfer.receiver):
                 self._dispatch([transfer], self._queue.time)
                 continue
             replaced = shared.add(transfer)
-            if waiting is not None:
-                waiting.expect(transfer.receiver, transfer.round)
+            if barrier is not None:
+                barrier.expect(transfer.receiver, transfer.round)
             if replaced is not None:
                 self._counts["replaced"] += 1
-                if waiting is not None:
-                    waiting.settle(replaced.receiver, replaced.round)
+                if barrier is not None:
+                    barrier.settle(replaced.receiver, replaced.round)
 
     def transmit(self, links: Sequence[int]) -> None:
         """Handles the `TRANSMIT` events that are due now, and schedules the arrivals of the finished transfers."""
         for transfer, started in self._shared.transmitted(links) if self._shared is not None else ():
             self._dispatch([transfer], started)
-            if self._waiting is not None:
-                self._waiting.settle(transfer.receiver, transfer.round)
+            if self._barrier is not None:
+                self._barrier.settle(transfer.receiver, transfer.round)
 
     def _dispatch(self, transfers: Sequence[Transfer], started: float) -> None:
         """Schedules the arrival of transfers, after any bandwidth-limited uplink and downlink have transmitted them.
@@ -119,7 +119,7 @@ class Transport:
         """
         now = self._queue.time
         unit = self._unit
-        waiting = self._waiting
+        barrier = self._barrier
         has_cuts = self.cut or self._network.partitions
         for transfer in transfers:
             sender = transfer.sender
@@ -131,7 +131,7 @@ class Transport:
             left = max(self._size(transfer) / path.bandwidth - (now - started) * unit, 0.0) if self._sized else 0.0
             if (has_cuts and self._is_cut((sender, receiver))) or (link.loss and rng.random() < link.loss):
                 self._counts["lost"] += 1
-                if waiting is None or not waiting.has_rounds:
+                if barrier is None:
                     continue
                 transfer.message = None
                 transfer.lost = True
@@ -143,8 +143,8 @@ class Transport:
                     if at < path.last_arrival:
                         at = path.last_arrival
                     path.last_arrival = at
-                if waiting is not None:
-                    waiting.expect(sender if is_request else receiver, transfer.round)
+                if barrier is not None:
+                    barrier.expect(sender if is_request else receiver, transfer.round)
                 self._queue.at(at, REQUEST if is_request else DELIVER).append(transfer)
 
     def _dispatch_together(self, transfers: Sequence[Transfer], at: float) -> None:
@@ -171,10 +171,10 @@ class Transport:
 
     def arrivals(self, transfers: list[Transfer], *, requests: bool) -> list[Transfer]:
         """Marks the transfers that are due now as finished, and returns the transfers that were not lost."""
-        if self._waiting is None:
+        if self._barrier is None:
             return transfers
         for transfer in transfers:
-            self._waiting.settle(transfer.sender if requests else transfer.receiver, transfer.round)
+            self._barrier.settle(transfer.sender if requests else transfer.receiver, transfer.round)
         return [transfer for transfer in transfers if not transfer.lost]
 
     def _size(self, transfer: Transfer) -> float:

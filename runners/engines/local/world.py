@@ -118,7 +118,8 @@ class World:
         self._postponed: dict[Hashable, Sequence[Hashable]] | None = (
             {} if mode == "synchronous" and (deadline is None or server is not None) else None
         )
-        self._transport = Transport(network, queue, order, self._wire, self._function_of, self.counts, self._waiting)
+        barrier = None if mode == "asynchronous" else self._waiting
+        self._transport = Transport(network, queue, order, self._wire, self._function_of, self.counts, barrier)
         # A perfect network is the common case. On its fast path, events are tuples that arrive when they are sent.
         obstacles = network.links, network.link_churn, network.partitions, network.routes, network.has_bandwidth
         self._instant = network.link == Link() and not any(obstacles) and self._waiting is None

@@ -207,13 +207,22 @@ def _crossing_time(experiment: Experiment, reach: Reach) -> float:
     delay = network.latency.mean / network.compute.mean
     if _has_regular_clocks(experiment):
         return moves + trips * hops * math.ceil(delay)
+    if _has_overlapping_moves(experiment):  # A message waits for the end of one move, and is used by the next.
+        moves += hops
     return ASYNCHRONOUS_SLOWDOWN * (moves + trips * hops * delay) + ASYNCHRONOUS_SPARE_MOVES
 
 
-def _has_regular_clocks(experiment: Experiment) -> bool:
-    """Returns whether a receiver has always learned from a message one move after its arrival."""
+def _has_overlapping_moves(experiment: Experiment) -> bool:
+    """Returns whether asynchronous moves of random length read their messages at their start."""
     network = experiment.network
-    if not simulates_time(experiment) or network.read_at != "end" or network.example_time is not None:
+    is_asynchronous = simulates_time(experiment) and experiment.play.mode == "asynchronous"
+    return is_asynchronous and network.read_at == "start" and network.compute.kind != "constant"
+
+
+def _has_regular_clocks(experiment: Experiment) -> bool:
+    """Returns whether all players move at the same times, and all messages take the same time."""
+    network = experiment.network
+    if not simulates_time(experiment) or network.example_time is not None:
         return False
     return network.compute.kind == network.latency.kind == "constant"
 

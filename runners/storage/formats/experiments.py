@@ -44,6 +44,7 @@ def current_experiment(
     content = without_default_gpus(content)
     if is_outdated(content):
         content = experiment_in_format_11(content, run, study)
+    content = with_stored_reading(content)
     if is_written_out(content) and lacks_stages(content):
         content = with_stages(content, base_kind, is_played=run is not None)
     return content
@@ -97,6 +98,23 @@ def without_default_gpus(content: dict[str, Any]) -> dict[str, Any]:
     if cluster.get("gpus") != 0 or play.get("runner") == "ray":
         return content
     return content | {"cluster": cluster | {"gpus": None}}
+
+
+def with_stored_reading(content: dict[str, Any]) -> dict[str, Any]:
+    """Keeps the timing of an experiment from a release in which moves read their messages at the `end` by default.
+
+    Up to 0.11, a choice of `start` also made `ray` play in simulated time.
+    """
+    network = content.get("network")
+    play = content.get("play")
+    if not is_written_out(content) or not isinstance(network, dict) or not isinstance(play, dict):
+        return content
+    if "read_at" not in network:
+        return content | {"network": network | {"read_at": "end"}}
+    chooses_clock = play.get("runner") == "ray" and play.get("clock") == "auto"
+    if network["read_at"] == "start" and chooses_clock and lacks_stages(content):
+        return content | {"play": play | {"clock": "simulated"}}
+    return content
 
 
 def from_format_1(content: dict[str, Any]) -> dict[str, Any]:

@@ -13,6 +13,7 @@ from .experiments import (
     is_outdated,
     is_written_out,
     renamed,
+    with_stored_reading,
     without_default_gpus,
 )
 from .stages import BaseKind, lacks_stages, row_with_stages, study_with_stages
@@ -27,6 +28,7 @@ def current_study(content: dict[str, Any], base_kind: BaseKind = str) -> dict[st
         content = _in_format_11(content)
     elif not _sets_ray(content):
         content = content | {"experiment": without_default_gpus(experiment)}
+    content = content | {"experiment": with_stored_reading(content["experiment"])}
     if is_written_out(experiment) and lacks_stages(experiment):
         content = study_with_stages(content, base_kind)
     return content

@@ -1,7 +1,7 @@
 """Predicted speeds and noise floors against matrix powers and small simulations of their own."""
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 import networkx as nx
@@ -11,10 +11,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 from numpy.typing import NDArray
 from scipy.linalg import expm
+from scipy.sparse import csr_array
 
 from nashgossip.games import Bernoulli, ExponentialFamily, Game, Gaussian, PlayerSpec, Prediction, StepSize, predict
 from nashgossip.games.families import Poisson
 from nashgossip.games.theory import ClosedForm, Schedule
+from nashgossip.games.theory.prediction import schedule_of
+from nashgossip.games.theory.sampled_floor import walked_floor
 from nashgossip.topology import attach_alpha, spectral_radius
 
 Array = NDArray[np.float64]
@@ -23,6 +26,9 @@ Draw = Callable[[Array, Array, np.random.Generator], Array]
 SIGMAS = 4.0
 ROUNDING = 1e-9
 VARIANCE = np.array([1.0, 4.0])
+AT_END = Schedule("poisson", read_at="end")
+CLOCKS = [pytest.param("poisson", id="start"), pytest.param(AT_END, id="end")]
+SCHEDULES = ["rounds", *CLOCKS]
 
 
 @dataclass(frozen=True)
@@ -123,25 +129,37 @@ def simulate_rounds(
 
 
 def simulate_poisson(
-    game: Game, law: Law, measure: Callable[[Array], Array], *, replicates: int, rounds: int, rng: np.random.Generator
+    game: Game,
+    law: Law,
+    measure: Callable[[Array], Array],
+    *,
+    replicates: int,
+    rounds: int,
+    rng: np.random.Generator,
+    schedule: Any,
 ) -> Array:
     """The same with clocks: somebody at random moves, publishes once, and all hear the last of everybody.
 
     Times between moves do not depend on who moves, so that an average over moves is one over time.
     """
-    W, _, n = matrices(game)
+    schedule = schedule_of(schedule)
+    W, eta, n = matrices(game)
     star = settled(game)
     own = star - W @ star
     players, each = len(W), np.arange(replicates)
     mu = np.tile(star, (replicates, 1, 1))
-    published = law.draw(mu, n, rng)
+    read = mu.copy()
+    held = np.stack([law.draw(mu, n, rng)] * players, axis=1)  # by receiver and sender
     total: Any = 0.0
     burn = 80 * players
     for t in range(burn + rounds * players):
         i = rng.integers(0, players, replicates)
-        moved = own[i] + np.einsum("rj,rjd->rd", W[i], published)
-        mu[each, i] = moved
-        published[each, i] = law.draw(moved, n[i], rng)
+        response = own[i] + np.einsum("rj,rjd->rd", W[i], held[each, i])
+        used = response if schedule.read_at == "end" else read[each, i]
+        read[each, i] = response
+        mu[each, i] += eta[i, None] * (used - mu[each, i])
+        batches = [law.draw(mu[each, i], n[i], rng) for _ in range(players if schedule.fresh else 1)]
+        held[each, :, i] = np.stack(batches, axis=1)
         if t >= burn and t % players == 0:
             total = total + measure(mu - star)
     return np.asarray(total / rounds)
@@ -181,18 +199,32 @@ def test_the_floor_of_rounds_is_that_of_a_simulation(graph: str, step: Any, samp
 
 @pytest.mark.slow_after(1)
 @pytest.mark.parametrize("graph", GRAPHS)
-def test_the_floor_of_poisson_clocks_is_that_of_a_simulation(graph: str) -> None:
-    game = game_on(graph, samples=SIZES)
-    prediction = predict(game, "poisson")
+@pytest.mark.parametrize(("step", "fresh"), [(StepSize(), False), (UNEVEN, False), (UNEVEN, True)])
+@pytest.mark.parametrize("schedule", CLOCKS)
+def test_the_floor_of_poisson_clocks_is_that_of_a_simulation(schedule: Any, step: Any, fresh: bool, graph: str) -> None:
+    game = game_on(graph, samples=SIZES, step=step)
+    schedule = replace(schedule_of(schedule), fresh=fresh)
+    prediction = predict(game, schedule)
     assert prediction.floors is not None
-    errors = simulate_poisson(game, LAWS["gaussian"], square, replicates=800, rounds=150, rng=np.random.default_rng(2))
+    rng = np.random.default_rng(2)
+    errors = simulate_poisson(game, LAWS["gaussian"], square, replicates=800, rounds=150, rng=rng, schedule=schedule)
     assert_agrees(errors, prediction.floors**2)
     assert prediction.noise_floor_rms == pytest.approx(np.sqrt((prediction.floors**2).mean()))
 
 
+@pytest.mark.parametrize("graph", GRAPHS)
+@pytest.mark.parametrize("schedule", CLOCKS)
+def test_random_walks_estimate_the_exact_floor(schedule: Any, graph: str) -> None:
+    game = game_on(graph, samples=SIZES)
+    W, _, n = matrices(game)
+    floor = walked_floor(csr_array(W), VARIANCE.mean() / n, np.random.default_rng(0), schedule_of(schedule).read_at)
+    assert floor.standard_error < 0.005 * floor.rms
+    assert abs(floor.rms - predict(game, schedule).noise_floor_rms) < SIGMAS * floor.standard_error
+
+
 @pytest.mark.slow_after(1)
 @pytest.mark.parametrize("law", ["poisson", "bernoulli"])
-@pytest.mark.parametrize("schedule", ["rounds", "poisson"])
+@pytest.mark.parametrize("schedule", SCHEDULES)
 def test_the_floor_takes_the_noise_of_the_family(law: str, schedule: Any) -> None:
     game = game_on("star", law, samples=SIZES)
     prediction = predict(game, schedule)
@@ -200,7 +232,7 @@ def test_the_floor_takes_the_noise_of_the_family(law: str, schedule: Any) -> Non
     simulate, size = (
         (simulate_rounds, {"replicates": 400, "rounds": 300})
         if schedule == "rounds"
-        else (simulate_poisson, {"replicates": 800, "rounds": 150})
+        else (simulate_poisson, {"replicates": 800, "rounds": 150, "schedule": schedule})
     )
     errors = simulate(game, LAWS[law], square, rng=np.random.default_rng(3), **size)
     # E μ(1 − μ) = μ*(1 − μ*) − Var μ: the prediction takes V at μ*, at most this share too large
@@ -211,7 +243,7 @@ def test_the_floor_takes_the_noise_of_the_family(law: str, schedule: Any) -> Non
 
 @pytest.mark.slow_after(1)
 @pytest.mark.parametrize("graph", GRAPHS)
-@pytest.mark.parametrize("schedule", ["rounds", "poisson"])
+@pytest.mark.parametrize("schedule", SCHEDULES)
 def test_the_noise_of_a_mode_is_that_of_a_simulation(graph: str, schedule: Any) -> None:
     game = game_on(graph, samples=100, start="reference")
     mode = predict(game, schedule).mode
@@ -223,14 +255,14 @@ def test_the_noise_of_a_mode_is_that_of_a_simulation(graph: str, schedule: Any) 
     simulate, size = (
         (simulate_rounds, {"replicates": 400, "rounds": 300})
         if schedule == "rounds"
-        else (simulate_poisson, {"replicates": 800, "rounds": 150})
+        else (simulate_poisson, {"replicates": 800, "rounds": 150, "schedule": schedule})
     )
     errors = simulate(game, LAWS["gaussian"], projected, rng=np.random.default_rng(4), **size)
     assert_agrees(errors, np.array(mode.noise**2))
 
 
 @pytest.mark.slow_after(1)
-@pytest.mark.parametrize("schedule", ["rounds", "poisson"])
+@pytest.mark.parametrize("schedule", SCHEDULES)
 @given(samples=st.integers(1, 10**6), factor=st.integers(2, 100))
 def test_the_floor_falls_with_the_root_of_the_samples(schedule: Any, samples: int, factor: int) -> None:
     few = predict(game_on("star", samples=samples), schedule)
@@ -240,7 +272,7 @@ def test_the_floor_falls_with_the_root_of_the_samples(schedule: Any, samples: in
 
 
 @pytest.mark.slow_after(1)
-@pytest.mark.parametrize("schedule", ["rounds", "poisson"])
+@pytest.mark.parametrize("schedule", SCHEDULES)
 @given(order=st.permutations(range(5)))
 def test_relabelling_the_players_permutes_the_floors(schedule: Any, order: list[int]) -> None:
     game = game_on("star", samples=SIZES, start="reference")
@@ -269,17 +301,20 @@ def test_decreasing_and_constant_steps_together_have_no_known_floor() -> None:
     assert (prediction.floors, prediction.noise_floor_rms, prediction.rate) == (None, None, None)
 
 
-def test_damped_poisson_clocks_are_slower_and_quieter() -> None:
-    prediction = predict(game_on("star", step=HALF, start="reference"), "poisson")
-    full = predict(game_on("star"), "poisson")
+@pytest.mark.parametrize("schedule", CLOCKS)
+def test_damped_poisson_clocks_are_slower_and_quieter(schedule: Any) -> None:
+    prediction = predict(game_on("star", step=HALF, start="reference"), schedule)
+    full = predict(game_on("star"), schedule)
     assert prediction.floors is not None
     assert full.floors is not None
     assert (prediction.floors < full.floors).all()
     rho = spectral_radius(GRAPHS["star"])
-    assert prediction.rate == pytest.approx(-0.5 * (1 - rho))
+    assert prediction.rate == pytest.approx(
+        -0.5 * (1 - rho) if schedule == AT_END else np.roots([1, 1.5, 0.5 * (1 - rho)]).max()
+    )
 
 
-@pytest.mark.parametrize("schedule", ["rounds", "poisson"])
+@pytest.mark.parametrize("schedule", SCHEDULES)
 @pytest.mark.parametrize("start", ["data", "reference"])
 def test_large_games_have_the_same_figures_by_other_means(
     schedule: str, start: Any, monkeypatch: pytest.MonkeyPatch
@@ -328,7 +363,7 @@ def test_the_error_decays_at_the_rate_of_its_mode_in_rounds(graph: str, start: s
 @pytest.mark.parametrize("start", ["data", "reference"])
 def test_the_mean_error_decays_at_the_rate_of_its_mode_in_time(graph: str, start: str) -> None:
     game = game_on(graph, samples=10**6, start=start)
-    prediction = predict(game, "poisson")
+    prediction = predict(game, AT_END)
     assert prediction.mode is not None
     assert prediction.rate == prediction.mode.rate
     W, _, _ = matrices(game)
@@ -340,9 +375,29 @@ def test_the_mean_error_decays_at_the_rate_of_its_mode_in_time(graph: str, start
         assert prediction.mode.amplitude(mean) == pytest.approx(expected, rel=1e-6)
 
 
+@pytest.mark.parametrize("graph", GRAPHS)
+@pytest.mark.parametrize("step", [StepSize(), HALF, UNEVEN], ids=["full", "half", "uneven"])
+def test_moves_that_read_at_their_start_settle_to_the_predicted_rate(graph: str, step: Any) -> None:
+    game = game_on(graph, samples=10**6, start="reference", step=step)
+    prediction = predict(game, "poisson")
+    assert prediction.mode is not None
+    W, eta, _ = matrices(game)
+    generator = np.block([[-np.diag(eta), np.diag(eta)], [W, -np.eye(len(W))]])  # of the errors, and what was read
+    assert prediction.rate == pytest.approx(np.linalg.eigvals(generator).real.max())
+    first = np.vstack([start_error(game), W @ start_error(game)])
+
+    def slope_at(time: float) -> float:
+        now, later = (prediction.mode.amplitude((expm(generator * t) @ first)[: len(W)]) for t in (time, time + 0.01))
+        return float(np.log(later / now) / 0.01)
+
+    assert slope_at(0.0) < 1.1 * prediction.rate
+    if step is not UNEVEN:
+        assert slope_at(prediction.mode.after) == pytest.approx(prediction.rate, rel=1 / 30)
+
+
 def test_the_mean_error_of_simulated_clocks_decays_as_predicted() -> None:
     game = game_on("directed", samples=10**6, start="reference")
-    prediction = predict(game, "poisson")
+    prediction = predict(game, AT_END)
     assert prediction.mode is not None
     assert prediction.rate is not None
     W, _, _ = matrices(game)
@@ -366,38 +421,42 @@ def test_the_slowest_possible_rate_is_that_of_the_spectral_radius(graph: str) ->
     rounds, time = predict(game_on(graph)), predict(game_on(graph), "poisson")
     assert rounds.spectral_radius == time.spectral_radius == pytest.approx(rho)
     assert rounds.asymptotic_rate == pytest.approx(np.log(rho))
-    assert time.asymptotic_rate == pytest.approx(rho - 1)
+    assert time.asymptotic_rate == pytest.approx(np.sqrt(rho) - 1)
+    assert predict(game_on(graph), AT_END).asymptotic_rate == pytest.approx(rho - 1)
     assert predict(game_on(graph, step=HALF)).asymptotic_rate == pytest.approx(np.log((1 + rho) / 2))
 
 
-@pytest.mark.parametrize("schedule", ["rounds", "poisson"])
+@pytest.mark.parametrize("schedule", SCHEDULES)
 def test_players_that_start_from_their_data_miss_the_slowest_mode_of_a_uniform_graph(schedule: Any) -> None:
     data = predict(game_on("ring", samples=10**6), schedule)
     reference = predict(game_on("ring", samples=10**6, start="reference"), schedule)
     # on a ring the next modes have (1 − a) cos(2πk/5)
     lambdas = 0.7 * np.cos(2 * np.pi * np.arange(5) / 5)
-    slopes = np.log(np.abs(lambdas)) if schedule == "rounds" else lambdas - 1
+    slopes = {"rounds": np.log(np.abs(lambdas)), "poisson": np.sqrt(lambdas + 0j).real - 1, AT_END: lambdas - 1}[
+        schedule
+    ]
     assert data.rate == pytest.approx(np.sort(slopes[1:])[-1])
     for rate in (reference.rate, reference.asymptotic_rate, data.asymptotic_rate):
         assert rate == pytest.approx(slopes[0])
     assert data.rate != pytest.approx(data.asymptotic_rate)
 
 
-@pytest.mark.parametrize("schedule", ["rounds", "poisson"])
+@pytest.mark.parametrize("schedule", SCHEDULES)
 def test_players_of_an_uneven_graph_meet_the_slowest_mode_from_anywhere(schedule: Any) -> None:
     for start in ("data", "reference"):
         prediction = predict(game_on("star", samples=10**6, start=start), schedule)
         assert prediction.rate == pytest.approx(prediction.asymptotic_rate)
 
 
-@pytest.mark.parametrize("schedule", ["rounds", "poisson"])
+@pytest.mark.parametrize("schedule", SCHEDULES)
 def test_a_start_below_the_noise_is_left_with_the_slowest_rate(schedule: Any) -> None:
     family = Gaussian((2,))
     rows = family.space.batch({"x": [[1.0, 2.0]]})
     game = Game(GRAPHS["ring"], {i: PlayerSpec(family, data=rows, samples=10) for i in GRAPHS["ring"]})
     prediction = predict(game, schedule)
     assert prediction.mode is None
-    assert prediction.rate == prediction.asymptotic_rate == pytest.approx(np.log(0.7) if schedule == "rounds" else -0.3)
+    expected = {"rounds": np.log(0.7), "poisson": np.sqrt(0.7) - 1, AT_END: -0.3}[schedule]
+    assert prediction.rate == prediction.asymptotic_rate == pytest.approx(expected)
     assert predict(game_on("ring", samples=1), schedule).mode is None
     assert predict(game_on("ring", samples=10**6), schedule).mode is not None
 
@@ -427,7 +486,7 @@ def nothing_but_radius(prediction: Prediction, radius: float) -> bool:
     return fields == (None,) * 5 and prediction.spectral_radius == pytest.approx(radius)
 
 
-@pytest.mark.parametrize("schedule", ["rounds", "poisson"])
+@pytest.mark.parametrize("schedule", SCHEDULES)
 def test_games_without_closed_form_have_only_a_spectral_radius(schedule: Any) -> None:
     game = game_on("ring")
     mixed = Game(game.graph, {**game.specs, 0: PlayerSpec(model=BlackBox, data=game.specs[0].data)})

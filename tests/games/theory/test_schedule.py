@@ -1,11 +1,13 @@
 """Schedules: what they refuse, the two names that stand for one, and what formulas know of them."""
 
 import re
+from dataclasses import replace
 from typing import Any
 
 import networkx as nx
 import numpy as np
 import pytest
+from scipy.special import lambertw
 
 from nashgossip.games import Game, Gaussian, Gossip, PlayerSpec, StepSize, predict
 from nashgossip.games.theory import ClosedForm, Schedule
@@ -24,6 +26,7 @@ def star(**options: Any) -> Game:
     ("wrong", "message"),
     [
         ({"clock": "sundial"}, "unknown clock 'sundial'"),
+        ({"read_at": "noon"}, "unknown read_at 'noon'"),
         ({"delay": -0.5}, "delay of a schedule is -0.5, expected at least 0 and finite"),
         ({"delay": float("inf")}, "delay of a schedule is inf"),
         ({"delay": float("nan")}, "delay of a schedule is nan"),
@@ -40,21 +43,14 @@ def test_a_schedule_that_cannot_be_is_refused(wrong: dict[str, Any], message: st
 
 
 @pytest.mark.parametrize(
-    ("clock", "delay", "lag", "prompt"),
-    [
-        ("rounds", 0.0, 0, True),
-        ("rounds", 0.9, 0, True),
-        ("rounds", 1.0, 1, False),
-        ("rounds", 2.5, 2, False),
-        ("poisson", 0.0, 0, True),
-        ("poisson", 0.1, 0, False),
-    ],
+    ("delay", "at_start", "at_end"), [(0.0, 0, 0), (0.9, 1, 0), (1.0, 1, 1), (2.5, 3, 2), (0.07 / 0.01, 7, 7)]
 )
-def test_a_message_that_arrives_with_a_round_is_too_late_for_it(
-    clock: Any, delay: float, lag: int, prompt: bool
+def test_a_message_that_arrives_after_a_move_has_read_is_too_late_for_it(
+    delay: float, at_start: int, at_end: int
 ) -> None:
-    schedule = Schedule(clock, delay)
-    assert (schedule.lag, schedule.prompt) == (lag, prompt)
+    for schedule, lag in ((Schedule(delay=delay), at_start), (Schedule(delay=delay, read_at="end"), at_end)):
+        assert (schedule.lag, schedule.prompt) == (lag, lag == 0)
+        assert replace(schedule, clock="poisson").prompt == (delay == 0)
 
 
 def test_names_stand_for_schedules() -> None:
@@ -80,25 +76,45 @@ def test_names_stand_for_schedules() -> None:
     ],
     ids=str,
 )
-def test_slopes_solve_the_equation_of_the_mailboxes(schedule: Schedule, eta: float, value: float) -> None:
+@pytest.mark.parametrize("read_at", ["start", "end"])
+def test_slopes_solve_the_equation_of_the_mailboxes(schedule: Schedule, eta: float, value: float, read_at: Any) -> None:
+    schedule = replace(schedule, read_at=read_at)
     p, tau = schedule.delivery, schedule.delay
-    for slope in mode_rates(value, eta, schedule)[:1]:
+    slopes = mode_rates(value, eta, schedule)
+    assert slopes or not value
+    for slope in slopes[:1]:
         if schedule.clock == "rounds":
             factors = np.array([np.exp(slope), -np.exp(slope)])
             left = (factors - 1 + eta) * (factors - 1 + p) * factors**schedule.lag - p * eta * value * factors
         else:
-            left = np.array([(slope + eta) * (slope + p) - p * eta * value * (1 + slope) * np.exp(-slope * tau)])
+            sent = p * eta * value * (1 + slope if read_at == "end" else 1)
+            left = np.array([(slope + eta) * (slope + p) - sent * np.exp(-slope * tau)])
         assert np.abs(left).min() < 1e-9
+
+
+@pytest.mark.parametrize("value", [1e-10, 0.3, 0.99, -0.5, 0.3 + 0.4j])
+@pytest.mark.parametrize("delay", [1e-6, 0.5, 3.0, 200.0])
+@pytest.mark.parametrize("c", [1.0, 0.05])
+def test_the_slowest_slope_is_that_of_the_lambert_function(c: float, delay: float, value: complex) -> None:
+    """The equations have this closed form if p = η = c at the start, and if p = 1 and η = c at the end."""
+    at_start = 2 * lambertw(c * np.sqrt(value + 0j) * delay / 2 * np.exp(c * delay / 2)).real / delay - c
+    at_end = max(lambertw(c * value * delay * np.exp(c * delay)).real / delay - c, -1.0)
+    assert mode_rates(value, c, Schedule("poisson", delay, c))[0] == pytest.approx(at_start, abs=1e-6)
+    assert mode_rates(value, c, Schedule("poisson", delay, read_at="end"))[0] == pytest.approx(at_end, abs=1e-6)
 
 
 @pytest.mark.exhaustive
 @pytest.mark.parametrize(("step", "fresh"), [(1.0, True), (0.5, False)])
+@pytest.mark.parametrize("read_at", ["start", "end"])
 def test_the_floor_of_clocks_is_what_a_long_schedule_comes_to(
-    step: float, fresh: bool, monkeypatch: pytest.MonkeyPatch
+    step: float, fresh: bool, read_at: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The replay of one schedule is exact; over time its noise has the stationary variance."""
     monkeypatch.setattr("nashgossip.games.theory.simulated_floor._MOST", 1000)
-    game, schedule = star(step=StepSize(step), gossip=Gossip(fresh=fresh)), Schedule("poisson", fresh=fresh)
+    game, schedule = (
+        star(step=StepSize(step), gossip=Gossip(fresh=fresh)),
+        Schedule("poisson", fresh=fresh, read_at=read_at),
+    )
     found = simulate_schedule(game, ClosedForm.of(game), schedule)
     assert found == pytest.approx(predict(game, schedule).floors, rel=0.07)
 

@@ -268,9 +268,9 @@ class NetworkSection(Section):
     message_size: float | None = key(
         None, "The size assumed for every message (its real size).", label="nominal message size", unit="bytes"
     )
-    read_at: Literal["end", "start"] = key(
-        "end",
-        "An asynchronous move reads its messages at its `end` or `start`.",
+    read_at: Literal["start", "end"] = key(
+        "start",
+        "A simulated asynchronous move [reads its messages](networks.md#schedules) at its `start` or `end`.",
         label="when a move reads its messages",
     )
     in_seconds: bool = key(False, "Whether times are in seconds. A time with a unit sets it.")

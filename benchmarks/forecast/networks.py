@@ -59,7 +59,7 @@ def in_play(rows: Any, graph: Any, settings: dict[str, Any], target: float) -> t
         quick = {"after_play": [], "play.baseline": False, "play.every": 1}
         run = ng.run_data(rows, **ROLES, graph=graph, settings=settings | quick, out=f"{folder}/run")
         frame = run.frame()
-        accuracy = float(run.frame("players")["accuracy"].mean())
+        accuracy = run.summary["accuracy"]["mean"]
     is_held = frame["pooled_mean"][::-1].cummax()[::-1] <= target
     return frame["simulated_time"][is_held].min() if is_held.any() else math.inf, accuracy
 

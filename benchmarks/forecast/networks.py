@@ -6,8 +6,8 @@
 Each site has 160 rows of Letter Recognition, in two shards of the rows sorted by class. A move takes 20 ms, and an
 uplink has 20 Mbit/s. Designs have at most three neighbours, and the target is a quarter of the distance of training
 alone. Each baseline gets the search over edge weights, self-weights and message sizes that a design has on this
-network. The design and the baseline with the best forecast are played with the default models, each for the length that a design chooses. A
-time in play counts only if the target is held to the end.
+network. The design and the baseline with the best forecast are played with the default models, each for the length that
+a design chooses. A time in play counts only if the target is held to the end.
 """
 
 import argparse
@@ -28,6 +28,10 @@ from .design import ROLES, cost, divided, tuner_of
 
 SITES = {"gaia": 11, "aws": 22, "geant": 40, "exodus": 79, "ebone": 87, "planetlab": 100}
 NEIGHBOURS = 3
+COLUMNS = (
+    "network,mode,seed,design,data_alone,overlay,played,played_baseline,accuracy,accuracy_baseline,rows,rows_baseline,"
+    "design_seconds"
+)
 
 
 def settings_of(network: str, mode: str, seed: int) -> dict[str, Any]:
@@ -56,7 +60,8 @@ def baselines(rows: Any, network: str, seed: int) -> Iterator[tuple[str, Any]]:
 def in_play(rows: Any, graph: Any, settings: dict[str, Any], target: float) -> tuple[float, float]:
     """Returns the time from which a run holds the target, and the mean accuracy of its sites at the end."""
     with tempfile.TemporaryDirectory() as folder:
-        quick = {"after_play": [], "play.baseline": False, "play.every": 1}
+        quick = {"after_play": [], "play.baseline": False, "play.every": 1, "play.measure": 0}
+        quick["model.personal.curve"] = False
         run = ng.run_data(rows, **ROLES, graph=graph, settings=settings | quick, out=f"{folder}/run")
         frame = run.frame()
         accuracy = run.summary["accuracy"]["mean"]
@@ -77,7 +82,8 @@ def compare(network: str, mode: str, seed: int, rows: Any, graphs: dict[str, Any
     grid = tuner.grid(target, keeps_samples=False)
     tuned = {}
     for name, graph in graphs.items():
-        links = nx.to_numpy_array(graph, range(len(graph)), weight=None).T > np.eye(len(graph))
+        links = nx.to_numpy_array(graph, range(len(graph)), weight=None).T > 0
+        np.fill_diagonal(links, val=False)
         candidates = grid.on_links(links)
         if candidates[0].score.reaches:
             tuned[name] = tuner.best(candidates, grid.goal, resizes=True)
@@ -89,7 +95,8 @@ def compare(network: str, mode: str, seed: int, rows: Any, graphs: dict[str, Any
     other_time, other_accuracy = in_play(rows, best.game.graph, design.settings | length, target)
     overlay = min(times[name] for name in ("ring", "tree", "star"))
     figures = cost(forecast.runs[0], target, "times"), times["data alone"], overlay, own_time, other_time
-    texts = [f"{value:.4g}" for value in (*figures, own_accuracy, other_accuracy, seconds)]
+    sizes = design.settings["play.samples"], best.candidate.samples
+    texts = [f"{value:.4g}" for value in (*figures, own_accuracy, other_accuracy, *sizes, seconds)]
     print(network, mode, seed, *texts, sep=",", flush=True)
 
 
@@ -99,7 +106,7 @@ if __name__ == "__main__":
     parser.add_argument("--modes", nargs="+", default=["synchronous", "asynchronous"])
     parser.add_argument("--seeds", type=int, nargs="+", default=[0, 1, 2])
     options = parser.parse_args()
-    print("network,mode,seed,design,data_alone,overlay,played,played_baseline,accuracy,accuracy_baseline,design_seconds")
+    print(COLUMNS)
     for source in options.networks:
         for one in options.seeds:
             table = divided("letters", SITES[source], one)

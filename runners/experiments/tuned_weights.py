@@ -21,6 +21,7 @@ from ...games.theory.graph_design.mixing import HELD, Mixing
 from ...games.theory.graph_design.search import DEGREES
 from ...games.theory.graph_design.timing import Timing
 from ...topology import listening_matrix
+from ...topology._support.values.mappings import by_key
 from ...topology.data_graphs import MOST_PLAYERS
 from ...topology.graph import DiGraph, isolated_players, names_of
 from ...topology.schemes import keep_company
@@ -38,6 +39,9 @@ from .sections.topology.timing import timing_of
 
 _FORECAST_PLAYERS = 800
 """The number of candidates that are forecast, times the number of players, but from 1 to 12."""
+
+_SPARE_TIME = 1.05
+"""The factor by which larger messages may delay a design."""
 
 _UNSUPPORTED: tuple[tuple[Callable[[PlayerSpec], Any], str, str], ...] = (
     (lambda spec: not spec.rows, "a player without training rows", "give it rows, or remove it from the graph"),
@@ -144,17 +148,14 @@ class Tuner:
 
         `resizes` is whether the players send the rows of the candidate, and not their own number.
         """
-        first = candidates[0]
-        by_graph: dict[int, Candidate] = {}
-        for one in candidates:
-            by_graph.setdefault(id(one.shares), one)
+        graphs = list(by_key((id(one.shares), one) for one in candidates).values())
+        first, *others = (self._with_more_rows(of_graph, goal) for of_graph in graphs)
         # Unlike models or random clocks may need more rows than the search expects.
-        larger = [one for one in candidates if one.shares is first.shares and one.samples > first.samples]
-        others = list(by_graph.values())[1:]
+        larger = [one for one in graphs[0] if one.samples > first.samples]
         shortlist = [first, *others[:2], *larger[:9:3], *others[2:]]
         count = min(max(_FORECAST_PLAYERS // len(self._rows), 1), 12)
         played = [self.forecast(one, goal, resizes=resizes) for one in shortlist[:count]]
-        return min(played, key=lambda one: one.score)
+        return min(played, key=lambda one: one.score[:2])  # Of equal ones, the search has put the best first.
 
     def forecast(self, candidate: Candidate, goal: Goal, *, resizes: bool = False) -> Played:
         """Forecasts a candidate until it has held its target for `HELD` hops, or to the given end of the run."""
@@ -184,6 +185,18 @@ class Tuner:
         if arrivals:
             run = run.until(arrivals[-1] + spare)
         return Played(candidate, game, run, goal.score(run.pooled_curve, run.times, run.bytes))
+
+    def _with_more_rows(self, candidates: Sequence[Candidate], goal: Goal) -> Candidate:
+        """Returns the first of the sorted candidates of one graph, or a nearly as fast one with larger messages.
+
+        Predictors learn from the newest messages, so they gain up to the size that the experiment has by default.
+        """
+        first = candidates[0]
+        if goal.objective != "time" or not first.score.reaches:
+            return first
+        enough = first.score.missed, _SPARE_TIME * first.score.cost
+        fast = [one for one in candidates if one.score[:2] <= enough and one.samples <= self._experiment.play.samples]
+        return max([first, *fast], key=lambda one: one.samples)
 
     def _engine_on(self, graph: DiGraph) -> BaseEngine:
         """Returns the engine without the settings of single edges that a graph lacks."""

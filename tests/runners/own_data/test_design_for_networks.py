@@ -113,6 +113,11 @@ def test_the_forecast_holds_the_target_to_the_end_with_a_margin(mode):
     assert later.iloc[-1] <= 0.81
 
 
+def test_messages_are_small_only_if_that_saves_time():
+    fast, slow = (designed({"play.mode": "synchronous", "network.uplink": one}) for one in ("10 Gbit/s", "1 Mbit/s"))
+    assert slow.settings["play.samples"] <= 200 < 1000 <= fast.settings["play.samples"]
+
+
 def test_the_summary_says_what_the_edges_save():
     design = designed({"network.sites": REGIONS, "play.mode": "synchronous"})
     assert "misses the target with equal weights" in design.summary

@@ -82,7 +82,7 @@ def test_a_run_on_a_graph_from_data_resumes():
         ("small.yaml --optimise --out missing/a.graphml", "cannot write missing/a.graphml"),
         ("small.yaml --optimise --out a.csv", "expected a file ending in .graphml"),
         ("net.graphml --optimise", "--optimise needs the players' data"),
-        ("rewiring --optimise", "a design is a fixed graph"),
+        ("rewiring --optimise", "a design needs a fixed graph"),
         ("small.yaml --optimise --set play.exchange=fedavg", "a design is for generated data"),
         ("fleet --optimise --set topology.arguments.n=20", "are arrays without private rows"),
         ("hospitals --optimise --set alpha.rule=learned", "does not cover a weighting rule"),

@@ -147,6 +147,7 @@ PROBES = {
     "data.observed": ("{0: [x, c]}", *BOX),
     "data.missing": ("{0: {c: 0.5}}", *BOX),
     "data.where": ("players",),
+    "player_order": ("listed", "topology={generator: edges, arguments: {edges: [[3, 1], [1, 2], [2, 0], [2, 3]]}}"),
     "data.stream.rows": ("data.stream={rows: 5}", "data.stream={rows: 9}"),
     "data.stream.shared": ("data.stream={rows: 5, shared: true}", "data.stream={rows: 5}"),
     "model.kind": ("naive-bayes", *BOX),
@@ -314,6 +315,7 @@ TRACKERS = "chooses where metrics are sent; tests/runners/runs/test_observers.py
 
 # Key → why a change may leave the result as it is without a refusal, and on which engines; on all if none is named.
 LISTED = {
+    "player_order": ("The graph may list its players in sorted order already.",),
     "name": ("names the directory and the report",),
     "description": ("is shown in the terminal and in the report",),
     "cares_about": ("chooses the gain in the headline; test_gain.py tests it",),

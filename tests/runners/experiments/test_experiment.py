@@ -170,6 +170,7 @@ def test_a_file_that_is_no_experiment_is_refused(text: str, message: str, tmp_pa
 
 def test_names_stay_as_they_are_written(tmp_path: Path) -> None:
     text = "topology: {generator: edges, arguments: {edges: [[SE, NO], [NO, on], [on, 010], [010, 1.10], [1.10, 1.1]]}}"
+    text += "\nplayer_order: listed"
     text += "\nalpha: {self_weight: {default: 0.3, NO: 5e-1, 1.10: 0.25, 010: .2}}\ndescription: 2024-13-45\n"
     found = load_experiment(written(tmp_path, f"{text}model: {{family: gaussian}}\ndata: {{judge: no}}\n"))
     graph = build_game(found).graph

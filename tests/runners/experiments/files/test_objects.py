@@ -50,7 +50,7 @@ def test_a_graph_keeps_its_names_directions_and_weights():
     graph.add_weighted_edges_from([("b", "a", 3), ((0, 1), "a", 1), ("a", "b", 1)])
     plan = load_experiment("ring", {"topology": graph, "alpha": {"self_weight": 0.2}})
     played = build_game(plan).graph
-    assert list(played) == ["b", "a", "(0, 1)"]
+    assert list(played) == ["(0, 1)", "a", "b"]
     assert played["b"]["a"]["alpha"] == pytest.approx(0.6)
     assert not played.has_edge("a", "(0, 1)")
     assert load_experiment("ring", {"topology": {"file": graph}}).topology == plan.topology

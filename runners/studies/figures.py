@@ -53,7 +53,8 @@ def draw_figure(
 
     Arguments:
         found: a `Study`, or its directory or URL.
-        name: one of `Study.figures`. The default is the first, or a new figure if `y` is given.
+        name: one of `Study.figures`. The default is the first that suits `kind` and `x`, or a new figure if `y` is
+            given.
         ax: the axes to draw on, instead of returning a new figure. A `map` needs one for each value of `by`.
         note: whether a new figure shows its notes, such as the meaning of its intervals, in grey below the axes.
         keys: keys of a figure in a study file, such as `kind`, `x`, `y`, `by` and `where`. They replace those of the
@@ -144,7 +145,7 @@ def _section(found: Study, name: str | None, keys: dict[str, Any]) -> FigureSect
     if name is None and "y" not in keys:
         if not found.figures:
             raise StudyError(f"study {found.file.name} has no figures; name the columns to draw with x and y")
-        name = next(iter(found.figures))
+        name = _default_name(found, keys)
     if name is not None and name not in found.figures:
         names = ", ".join(found.figures) or "none"
         raise StudyError(f"study {found.file.name} has no figure {name!r}, expected one of: {names}")
@@ -153,3 +154,10 @@ def _section(found: Study, name: str | None, keys: dict[str, Any]) -> FigureSect
     except ValidationError as error:
         first = error.errors()[0]
         raise StudyError(f"{'.'.join(map(str, first['loc'])) or 'the figure'}: {first['msg']}") from None
+
+
+def _default_name(found: Study, keys: dict[str, Any]) -> str:
+    """Returns the first figure, or the first of final values if the keys cannot apply to curves."""
+    needs_final_values = keys.get("kind", "curves") != "curves" or keys.get("x") in found.varied
+    suitable = [name for name, figure in found.figures.items() if figure.kind != "curves" or not needs_final_values]
+    return next(iter(suitable or found.figures))

@@ -51,7 +51,7 @@ def test_labels_cross_from_images_to_a_table_and_each_site_generates_its_own_var
     assert run.experiment.model.kind == "low-rank-mixture"
     assert run.experiment.model.players["clerk"]["kind"] == "trees"
     assert min(row["accuracy"] for row in run.players) > 0.9
-    assert "eye ↔ both" in str(run)
+    assert "both ↔ eye" in str(run)
     assert ng.predict(run, x[:3], player="both", variable="x").to_numpy().argmax(axis=1).tolist() == [0, 1, 2]
     for site, new in {"both": {"x": x[:6], "table": table[:6]}, "clerk": table[:6]}.items():
         assert ng.predict(run, new, player=site).to_numpy().argmax(axis=1).tolist() == label[:6].tolist()

@@ -37,6 +37,7 @@ def test_the_setting_nearest_to_the_pooled_data_has_the_lowest_curve(arguments):
     for figure in (draw_figure(study), ng.draw_convergence(study), ng.draw_convergence(study.path, "bytes")):
         assert "pooled data" in figure.axes[0].get_ylabel()
         assert ends_of_curves(figure) == pytest.approx([worse, better])
+    assert draw_figure(study, kind="dots") is not None
     page = write_report(study).read_text("utf-8")
     assert "pooled data" in page.partition("<figcaption>")[2].partition("</figcaption>")[0]
 

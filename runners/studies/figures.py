@@ -89,7 +89,8 @@ def draw_distance(found: Study, axis: Axis | None = None, *, ax: Panels | None =
         section = found.figures["convergence"]
     else:
         section = found._curves_figure(["error_rms", "predicted_error_rms"], y_scale="log")
-    return draw_figure(found, ax=ax, **dict(section) | {"x": axis or section.x})
+    keys: dict[str, Any] = dict(section) | {"x": axis or section.x}
+    return draw_figure(found, ax=ax, **keys)
 
 
 def draw_curves(found: Stored, section: FigureSection, *, ax: Panels | None = None) -> Picture | None:

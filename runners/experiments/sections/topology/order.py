@@ -62,7 +62,7 @@ def _list_by_position(experiment: Experiment) -> str | None:
 
 def _reordered(graph: Any, players: Sequence[Hashable]) -> Any:
     position = {player: k for k, player in enumerate(players)}
-    ordered = nx.DiGraph() if graph.is_directed() else nx.Graph()
+    ordered: Any = nx.DiGraph() if graph.is_directed() else nx.Graph()
     ordered.graph.update(graph.graph)
     ordered.add_nodes_from((player, graph.nodes[player]) for player in players)
     for sender in players:

@@ -2,15 +2,15 @@
 A study of asynchronous convergence
 ===================================
 
-In asynchronous play no player waits for another. Each player moves at the ticks of its own Poisson clock, and every
-message arrives with a delay τ, measured in units of the mean time between two moves of a player. This example measures
-how much the resulting staleness slows convergence.
+In asynchronous play no player waits for another. Each move takes an exponentially distributed time, and uses the
+messages that had arrived when it began. Every message arrives with a delay τ, measured in units of the mean time of a
+move. This example measures how much the resulting staleness slows convergence.
 """
 
 # %%
 # The convergence rate, which is the slope of the log-error over time, has the closed form
-# :math:`W_0(\rho \tau e^\tau) / \tau - 1`. Here W₀ is the Lambert function, and ρ is the spectral radius of the weights
-# between players.
+# :math:`2 W_0(\sqrt{\rho} \, \tau e^{\tau/2} / 2) / \tau - 1`, which is :math:`\sqrt{\rho} - 1` without delay. Here W₀
+# is the Lambert function, and ρ is the spectral radius of the weights between players.
 
 import numpy as np
 

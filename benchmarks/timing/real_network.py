@@ -73,7 +73,7 @@ def simulated(file: Path, mode: str, moves: int, seed: int, limit: int, round_ti
         def pause(sender: Hashable, receiver: Hashable, time: float, rng: np.random.Generator, turn: int) -> float:
             return rng.exponential(1 / RATE) + (0.0 if turn else introduction)
 
-        network = replace(network, compute=Duration(pause, mean=1 / RATE))
+        network = replace(network, compute=Duration(pause, mean=1 / RATE), read_at="end")
     steps = list(prepared.playthrough(network=network))
     return time_to_target([step.observed.simulated_time for step in steps], [step.record.error_rms for step in steps])
 

@@ -106,12 +106,12 @@ def equilibrium(graph: Any, values: NDArray[np.float64], present: list[Any]) -> 
 @pytest.mark.parametrize(("network", "rule"), [(POISSON, "proportional"), (Network(), "neighbours"), (POISSON, "self")])
 def test_play_comes_to_the_equilibrium_of_those_present(network: Network, rule: str) -> None:
     game = quiet(graph_of())
-    events = [(60.0 * k, player, what) for k, (_, player, what) in enumerate(EVENTS[:3], start=1)]
+    events = [(120.0 * k, player, what) for k, (_, player, what) in enumerate(EVENTS[:3], start=1)]
     graphs = membership(game.graph, events, rule)
-    seen = list(virtual(game, seed=0, moves=240, network=network, graphs=graphs))
+    seen = list(virtual(game, seed=0, moves=480, network=network, graphs=graphs))
     for (start, _, graph), away in zip(graphs, graphs.absent, strict=True):
         present = [p for p in game.players if p not in away]
-        last = seen[int(start) + 59]
+        last = seen[int(start) + 119]
         assert last.means is not None
         assert last.means[present, 0] == pytest.approx(equilibrium(graph, values_of(game), present), abs=1e-5)
 
@@ -142,7 +142,7 @@ def test_a_new_player_publishes_what_it_makes_of_its_own_data_as_it_joins() -> N
     simulation.advance(2.4)
     assert all(4 not in received_by(simulation, p) for p in listeners)
     assert received_by(simulation, 4) == {}
-    simulation.advance(2.6)
+    simulation.advance(3.1)  # The next moves of its receivers begin at 3.
     assert [received_by(simulation, p)[4] for p in listeners] == [16.0] * len(listeners)
     assert simulation.players[4].moves == 0
 
@@ -162,7 +162,7 @@ def test_a_player_that_comes_back_goes_on_from_its_own_state() -> None:
     assert np.array_equal(simulation.players[4].model.state()["value"], state)
     assert simulation.players[4].moves == moves
     assert all(4 not in received_by(simulation, p) for p in listeners), "it says nothing until it has moved"
-    simulation.advance(10.6)
+    simulation.advance(11.1)
     assert all(4 in received_by(simulation, p) for p in listeners)
 
 

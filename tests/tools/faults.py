@@ -37,10 +37,11 @@ FAULTS = {
     ("games/theory/covariance.py", "games/theory/test_prediction.py games/theory/test_schedule.py"): [
         ("np.diag(w**2 @ noise) if fresh", "np.diag(w @ noise) if fresh"),
         ("eta[:, None] * heard * eta", "eta[:, None] * heard"),
-        ("2 * (w * heard).sum(axis=1)", "(w * heard).sum(axis=1)"),
+        ("heard, 2 * (w * heard).sum(axis=1)", "heard, (w * heard).sum(axis=1)"),
+        ("heard * (1 + eta) / eta", "heard * (1 + eta)"),
     ],
     ("games/theory/schedule.py", "games/theory/test_schedule.py games/theory/test_prediction.py"): [
-        ("np.exp(c * delay)", "np.exp(-c * delay)"),
+        ("np.exp(-delay * roots)", "np.exp(delay * roots)"),
         ("np.zeros(lag - 1)", "np.zeros(lag)"),
     ],
     ("agents/models/exponential_family.py", "agents/models/test_exponential.py"): [

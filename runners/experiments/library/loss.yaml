@@ -1,5 +1,5 @@
 name: loss
-description: Half of all messages are lost, which halves the convergence rate.
+description: Half of all messages are lost, which lowers the convergence rate by a third.
 topology: {generator: ring, arguments: {n: 100}}
 data: {spread: 16.0}
 model: {family: gaussian, dimension: 4, start: reference}

@@ -42,8 +42,8 @@ variants:
       {topology: {generator: ring, arguments: {n: 48}}, changes: {kind: random-regular, degree: 7}, alpha: {scheme: equal, self_weight: 0}, play.moves: 2}
     EL-Local:
       {topology: {generator: ring, arguments: {n: 48}}, changes: {kind: random-out, degree: 7}, alpha: {scheme: equal, self_weight: 0}, play.moves: 2}
-    pairwise:
-      {play.exchange: {kind: pairwise, options: {rate: 0}}, play.mode: asynchronous, network.compute: {kind: exponential}, play.moves: 30}
+    pairwise:  # In the paper, an exchange takes no time.
+      {play.exchange: {kind: pairwise, options: {rate: 0}}, play.mode: asynchronous, network: {compute: {kind: exponential}, read_at: end}, play.moves: 30}
 vary:
   case: [Metropolis–Hastings, maximum degree, Base-2 of 6, Base-2 of 25, Base-3 of 25, one-peer exponential, EL-Oracle, EL-Local, pairwise]
 seeds: 8

@@ -17,7 +17,7 @@ variants:
     global barrier: {play.mode: synchronous}
     neighbour barrier: {play.mode: neighbours}
     deadline: {play.mode: synchronous, play.deadline: 2 s, play.moves: 50}
-    free gossip: {network.read_at: start, play.moves: 80, play.every: 0.5}
+    free gossip: {play.moves: 80, play.every: 0.5}
   stragglers:
     none: {}
     mild: {network.compute: {kind: lognormal, mean: 1 s, sigma: 0.3}, network.churn: {up: 5 min, down: 2 s}}

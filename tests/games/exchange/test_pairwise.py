@@ -17,6 +17,7 @@ from ...trees import frozen
 AVERAGING = Exchange("pairwise", rate=0)
 CLOCKS = Duration("exponential", 1.0)
 POISSON = Network(CLOCKS)
+ATOMIC = Network(CLOCKS, read_at="end")
 
 pytestmark = pytest.mark.filterwarnings("ignore:the push-sum weight")  # With long latencies, much of it is in transit.
 
@@ -28,7 +29,7 @@ def averaging_on(graph):
 def test_each_exchange_gives_two_neighbours_their_mean_and_keeps_the_mean_of_all():
     game = averaging_on(nx.lollipop_graph(3, 2))
     checked = 0
-    for before, after in pairwise(virtual(game, seed=0, moves=6, every=0.05, network=POISSON)):
+    for before, after in pairwise(virtual(game, seed=0, moves=6, every=0.05, network=ATOMIC)):
         np.testing.assert_allclose(after.means.mean(axis=0), private_means(game).mean(axis=0), rtol=1e-13)
         assert after.messages == 2 * sum(view.moves for view in after.players)
         changed = np.flatnonzero(np.abs(after.means - before.means).max(axis=1) > 1e-12)
@@ -50,7 +51,7 @@ def test_observing_does_not_change_the_play():
 @pytest.mark.slow
 def test_the_complete_graph_has_boyds_rate():
     game = averaging_on(nx.complete_graph(8))
-    runs = [play(game, Virtual(POISSON), seed=seed, moves=16).consensus for seed in range(20)]
+    runs = [play(game, Virtual(ATOMIC), seed=seed, moves=16).consensus for seed in range(20)]
     second_eigenvalue = 1 - 1 / 7
     assert runs[0]["predicted_factor"] == pytest.approx(np.exp(-8 * (1 - second_eigenvalue) / 2))
     assert not runs[0]["is_bound"]
@@ -68,7 +69,7 @@ def test_the_expected_matrix_bounds_the_rate_on_other_graphs():
         for j in graph[i]:
             expected -= np.outer(unit[i] - unit[j], unit[i] - unit[j]) / (2 * 6 * len(graph[i]))
     bound = np.exp(-6 * (1 - np.linalg.eigvalsh(expected)[-2]) / 2)
-    runs = [play(averaging_on(graph), Virtual(POISSON), seed=seed, moves=20).consensus for seed in range(5)]
+    runs = [play(averaging_on(graph), Virtual(ATOMIC), seed=seed, moves=20).consensus for seed in range(5)]
     assert runs[0]["predicted_factor"] == pytest.approx(bound)
     assert runs[0]["is_bound"]
     assert np.mean([one["factor"] for one in runs]) < bound
@@ -79,7 +80,8 @@ def test_the_expected_matrix_bounds_the_rate_on_other_graphs():
     "network",
     [
         Network(),  # All players move at once, so the hub answers everybody.
-        Network(CLOCKS, link=Link(1.5)),
+        POISSON,  # A half waits until the move of its receiver has ended.
+        Network(CLOCKS, link=Link(1.5), read_at="end"),
         Network(CLOCKS, link=Link(Duration("exponential", 1.0), loss=0.2, duplication=0.2), churn=Churn(20.0, 2.0)),
     ],
 )
@@ -95,7 +97,11 @@ def test_a_one_way_edge_gets_no_answer_and_no_prediction():
     game = averaging_on(nx.cycle_graph(3, nx.DiGraph))
     *_, last = rounds(game, seed=0, moves=3)
     assert last.messages == 3 * 2
-    assert play(game, Virtual(POISSON), moves=1).consensus["predicted_factor"] is None
+    assert play(game, Virtual(ATOMIC), moves=1).consensus["predicted_factor"] is None
+
+
+def test_exchanges_that_wait_for_a_move_have_no_prediction():
+    assert play(averaging_on(nx.complete_graph(4)), Virtual(POISSON), moves=1).consensus["predicted_factor"] is None
 
 
 @pytest.mark.slow

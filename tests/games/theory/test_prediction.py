@@ -492,7 +492,7 @@ def test_games_without_closed_form_have_only_a_spectral_radius(schedule: Any) ->
     mixed = Game(game.graph, {**game.specs, 0: PlayerSpec(model=BlackBox, data=game.specs[0].data)})
     prediction = predict(mixed, schedule)
     assert nothing_but_radius(prediction, 0.7)
-    assert prediction.schedule == Schedule("rounds" if schedule == "rounds" else "poisson")
+    assert prediction.schedule == schedule_of(schedule)
 
 
 def test_large_games_that_mix_too_slowly_to_sample_have_a_rate_but_no_floor() -> None:

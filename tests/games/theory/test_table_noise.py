@@ -103,7 +103,8 @@ def test_what_is_not_predicted_is_none() -> None:
     game = random_table_game(3, np.random.default_rng(0))
     closed_form = TableClosedForm.of(game)
     clocks = predict_tables(game, Schedule("poisson"), closed_form)
-    assert clocks.rate is not None
+    at_end = predict_tables(game, Schedule("poisson", read_at="end"), closed_form)
+    assert at_end.rate < clocks.rate < at_end.rate / 2  # A message waits for one more move.
     assert clocks.floors is None
     for schedule in (Schedule(delay=2.0), Schedule(delivery=0.5), Schedule(fresh=True), Schedule(known=False)):
         assert predict_tables(game, schedule, closed_form).rate is None

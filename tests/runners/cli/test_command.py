@@ -220,7 +220,7 @@ def test_topology_as_json() -> None:
     assert figures["spectral_radius"] == pytest.approx(0.7)
     assert np.sum(figures["influence"], axis=1) == pytest.approx(np.ones(6))
     assert figures["predicted"]["synchronous"]["rate"] == pytest.approx(np.log(0.7))
-    assert figures["predicted"]["poisson"]["rate"] == pytest.approx(-0.3)
+    assert figures["predicted"]["poisson"]["rate"] == pytest.approx(0.7**0.5 - 1)
     assert figures["predicted"]["synchronous"]["noise_floor_rms"] > 0
     assert list(figures["effective_sources"]) == [str(n) for n in range(6)]
 

@@ -19,7 +19,6 @@ from nashgossip.runners import (
     Cluster,
     Fleet,
     Measurements,
-    Network,
     Rounds,
     Virtual,
     build_game,
@@ -87,7 +86,6 @@ EXAMPLES = {
     "network.compute.mean": ["network.compute=2"],
     "network.compute.kind=exponential": ["network.compute=exponential"],
     "network.compute.kind": ["network.compute={kind: lognormal, sigma: 0.5}"],
-    "network.read_at": ["network.read_at=start"],
     "network.in_seconds": ["network.in_seconds=true"],
     "network": ["network.churn={up: 8, down: 1}"],
     "changes.kind=membership": ["changes={kind: membership, events: [[2, '0', leave]]}"],
@@ -307,12 +305,6 @@ def test_no_feature_of_a_player_is_ignored_in_silence(setup):
             Fleet(FleetSchedule("poisson")),
             "gossip.fresh",
             "gossip.fresh has no effect: the engine's schedule replaces it; set it there, or leave it out",
-        ),
-        (
-            Virtual(Network(read_at="start"), mode="synchronous"),
-            None,
-            "network.read_at has no effect: the runner 'virtual' in the mode 'synchronous' does not use a choice of "
-            "network.read_at; use the mode 'asynchronous', or leave it out",
         ),
     ],
 )

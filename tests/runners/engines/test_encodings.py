@@ -127,7 +127,7 @@ def test_a_received_message_keeps_its_size_and_a_damaged_one_is_counted() -> Non
 def test_bandwidth_charges_the_encoded_bytes() -> None:
     network = Network(link=Link(bandwidth=1000.0))  # 3,209 bytes take more than 3 units of time, and 809 less than 1
     wide, short = (run(virtual, ring(e), network=network, moves=3)[0].messages for e in ("compact", "compact-16"))
-    assert (wide, short) == (0, 3 * 8)
+    assert (wide, short) == (0, 2 * 8)  # The first move begins before any message has arrived.
 
 
 class Batched(ExponentialFamilyModel):

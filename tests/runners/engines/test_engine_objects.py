@@ -110,7 +110,7 @@ def test_a_cluster_is_created_without_importing_ray():
 
 
 def test_the_schedule_of_a_cluster_follows_its_mode_and_rate():
-    assert Cluster().played_schedule(GAME) == Schedule("poisson")
+    assert Cluster().played_schedule(GAME) == Schedule("poisson", read_at="end")
     assert Cluster(mode="synchronous").played_schedule(GAME) == Schedule("rounds")
     assert not Cluster(Deployment(rate=None)).played_schedule(GAME).known
 

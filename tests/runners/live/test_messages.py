@@ -16,13 +16,14 @@ def test_in_rounds_each_move_uses_the_fresh_message_of_each_neighbour():
 
 
 @pytest.mark.parametrize("style", ["push", "pull"])
-def test_a_constant_latency_gives_a_known_age(style):
-    settings = {"network.compute": "2 s", "network.latency": "2.5 s", "gossip.style": style}
+@pytest.mark.parametrize(("read_at", "age"), [("start", 6.0), ("end", 4.0)])
+def test_a_constant_latency_gives_a_known_age(style, read_at, age):
+    settings = {"network.compute": "2 s", "network.latency": "2.5 s", "network.read_at": read_at, "gossip.style": style}
     used = gaussians(settings).finish().frame("messages")
-    assert len(used) > 100
+    assert len(used) >= 12 * (12 - 4)
     assert (used["used"] == 2 * used["move"]).all()
-    assert set(used["age"]) == {4.0 if style == "push" else 3.5}  # A request takes 2.5 s too.
-    assert set(used["staleness"]) == {1}
+    assert set(used["age"]) == {age if style == "push" else age - 0.5}  # A request takes 2.5 s too.
+    assert set(used["staleness"]) == {age // 2 - 1}
     assert (used["sender_move"] == used["sent"] // 2).all()
 
 

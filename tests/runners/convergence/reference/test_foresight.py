@@ -36,14 +36,17 @@ CASES = [
     ("ring", (), Schedule()),
     ("ring", ("gossip.fresh=true",), Schedule(fresh=True)),
     ("ring", ("gossip.fan_out=1",), Schedule(delivery=0.5)),
-    ("ring", ("play.runner=ray",), POISSON),
-    ("ring", ("play.runner=ray", "gossip.fresh=true"), Schedule("poisson", fresh=True)),
+    ("ring", ("play.runner=ray",), Schedule("poisson", read_at="end")),
+    ("ring", ("play.runner=ray", "gossip.fresh=true"), Schedule("poisson", fresh=True, read_at="end")),
     ("ring", ("play.runner=ray", "play.mode=synchronous", "gossip.fresh=true"), Schedule(fresh=True)),
-    ("ring", ("play.runner=ray", "play.rate=null"), Schedule("poisson", known=False)),
+    ("ring", ("play.runner=ray", "play.rate=null"), Schedule("poisson", known=False, read_at="end")),
     ("ring", ("play.runner=fleet",), POISSON),
     ("ring", ("play.runner=fleet", "play.mode=synchronous"), Schedule()),
     ("ring", ("play.runner=fleet", "network.loss=0.2"), Schedule("poisson", delivery=0.8)),
+    ("ring", ("play.runner=fleet", "network.read_at=end"), Schedule("poisson", read_at="end")),
+    ("ring", ("play.runner=virtual", "network.latency=0.5"), Schedule(delay=0.5)),
     ("poisson", (), POISSON),
+    ("poisson", ("network.read_at=end",), Schedule("poisson", read_at="end")),
     ("delay", (), Schedule("poisson", delay=3.0)),
     ("loss", (), Schedule("poisson", delivery=0.5)),
     ("one-neighbour", (), Schedule("poisson", delivery=0.25)),
@@ -122,7 +125,8 @@ def test_arrays_are_told_of_their_own_schedule() -> None:
     settings = ["topology.arguments={n: 500, k: 4}"]
     game: Any = build_game(load_experiment("fleet", settings))
     figures = array_figures(game, FleetSchedule("poisson", loss=0.5))["predicted"]
-    assert figures["as_played"]["rate"] == pytest.approx(figures["poisson"]["rate"] / 2)
+    assert figures["as_played"]["rate"] == pytest.approx((0.25**2 + 0.5 * 0.7) ** 0.5 - 0.75)
+    assert figures["poisson"]["rate"] == pytest.approx(0.7**0.5 - 1)
     assert figures["as_played"]["schedule"] == "Poisson clocks, a receiver gets 50 % of the published messages"
     told = topology("fleet", "--set", settings[0])["predicted"]
     assert told["as_played"]["noise_floor_rms"] == told["synchronous"]["noise_floor_rms"]

@@ -33,13 +33,15 @@ SCHEDULES = {
     "rounds": FleetSchedule(),
     "fresh": FleetSchedule(fresh=True),
     "poisson": FleetSchedule("poisson"),
+    "at the end": FleetSchedule("poisson", read_at="end"),
     "delay": FleetSchedule("poisson", delay=0.6),
     "loss": FleetSchedule("poisson", loss=0.3),
     "single neighbour": FleetSchedule("poisson", fan_out=1),
     "all at once": FleetSchedule("poisson", fresh=True, delay=0.3, loss=0.2, fan_out=2),
+    "all at the end": FleetSchedule("poisson", fresh=True, delay=0.3, loss=0.2, fan_out=2, read_at="end"),
 }
 
-SLOW = ("delay", "loss")
+SLOW = ("at the end", "delay", "loss")
 
 
 def game_of(n: int, family: Any, *, samples: int = 50, step: StepSize | None = None, shift: float = 0.0) -> Game:
@@ -78,7 +80,7 @@ def arrays(n: int, family: str = "gaussian", **options: Any) -> FleetGame:
 
 
 @pytest.mark.slow_after(1)
-@pytest.mark.parametrize("schedule", ["rounds", "fresh", "poisson"])
+@pytest.mark.parametrize("schedule", ["rounds", "fresh", "poisson", "at the end"])
 def test_the_floor_is_the_predicted_one(schedule: str) -> None:
     """200 Gaussian players, whose V does not depend on the state, so that the prediction is no expansion."""
     game = game_of(200, Gaussian((3,)))
@@ -88,6 +90,17 @@ def test_the_floor_is_the_predicted_one(schedule: str) -> None:
     assert error / level < 0.0125, "the run is too short to judge by"
     assert abs(level - floor**2) < STANDARD_ERRORS * error
     assert np.sqrt(level) == pytest.approx(floor, rel=0.05)
+
+
+@pytest.mark.parametrize(("schedule", "first_error"), [("poisson", 0.7), ("delay", 0.0)])
+def test_the_first_move_uses_only_the_messages_of_time_0(schedule: str, first_error: float) -> None:
+    graph = attach_alpha(generate_graph("ring", n=100), 0.3)
+    spec = PlayerSpec(Gaussian(), data=np.ones(1), samples=10**12, start="reference")
+    game = Game(graph, dict.fromkeys(graph, spec))
+    *_, last = fleet(game, seed=0, moves=1, schedule=SCHEDULES[schedule], precision="float64")
+    errors = [1 - last.means[k, 0] for k, view in enumerate(last.players) if view.moves == 1]
+    assert len(errors) > 20
+    np.testing.assert_allclose(errors, first_error, atol=1e-4)
 
 
 @pytest.mark.slow

@@ -13,6 +13,7 @@ from nashgossip.topology import GraphSequence, attach_alpha, generate_graph, mem
 POISSON = Duration("exponential")
 WORLDS: dict[str, tuple[Network, dict[str, Any]]] = {
     "random delay": (Network(compute=POISSON, link=Link(Duration("exponential", 2.0))), {}),
+    "reading at the end": (Network(compute=POISSON, link=Link(0.5), read_at="end"), {}),
     "rounds with loss": (Network(link=Link(loss=0.5)), {}),
     "one neighbour": (Network(compute=POISSON), {"gossip": Gossip(fan_out=1)}),
     "fresh batches in turn": (Network(), {"gossip": Gossip(fan_out=1, order="round-robin", fresh=True)}),

@@ -1,5 +1,6 @@
 """The shortcuts for many messages give the observations and checkpoints of the plain path."""
 
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -46,13 +47,15 @@ def history(game: Game, network: Network, **options: Any) -> list[Any]:
 
 @pytest.mark.parametrize("gossip", [Gossip(), Gossip("push-pull", fresh=True, memory=2)])
 @pytest.mark.parametrize("network", NETWORKS)
-def test_shortcuts_change_no_state(network: str, gossip: Gossip, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("read_at", ["start", "end"])
+def test_shortcuts_change_no_state(read_at: Any, network: str, gossip: Gossip, monkeypatch: pytest.MonkeyPatch) -> None:
     game = game_of(gossip)
+    played = replace(NETWORKS[network], read_at=read_at)
     monkeypatch.setattr(f"{LOCAL}.local_executor._CACHED_DELIVERIES", 0)
-    batched = history(game, NETWORKS[network])
+    batched = history(game, played)
     monkeypatch.setattr(f"{LOCAL}.local_executor._CACHED_DELIVERIES", 10**9)
     monkeypatch.setattr(f"{LOCAL}.transport._common_delay", lambda network: None)
-    assert history(game, NETWORKS[network]) == batched
+    assert history(game, played) == batched
 
 
 def test_ordered_messages_wait_for_those_of_a_slower_network(monkeypatch: pytest.MonkeyPatch) -> None:

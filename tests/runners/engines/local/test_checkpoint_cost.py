@@ -50,10 +50,16 @@ def messages_in(store: CheckpointStore) -> int:
     ("network", "mode", "encoding", "held"),
     [
         (Network(), "asynchronous", "plain", 2),  # one in the mailboxes, and one that is about to be delivered
-        (Network(link=Link(latency=1.5)), "asynchronous", "plain", 3),  # two in the event queue
-        (Network(link=Link(latency=1.5)), "asynchronous", "compact", 5),  # each of these two is also stored packed
-        (Network(link=Link(latency=0.5), read_at="start"), "asynchronous", "plain", 3),  # one awaits the next move
-        (Network(uplink=10.0 * MESSAGE), "asynchronous", "plain", 2),
+        (Network(link=Link(latency=1.5), read_at="end"), "asynchronous", "plain", 3),  # two in the event queue
+        (
+            Network(link=Link(latency=1.5), read_at="end"),
+            "asynchronous",
+            "compact",
+            5,
+        ),  # each of these two is also stored packed
+        (Network(link=Link(latency=0.5)), "asynchronous", "plain", 3),  # one awaits the next move
+        (Network(uplink=10.0 * MESSAGE), "asynchronous", "plain", 3),
+        (Network(uplink=10.0 * MESSAGE, read_at="end"), "asynchronous", "plain", 2),
         (Network(link=Link(latency=0.5)), "synchronous", "plain", 2),
         (Network(link=Link(latency=0.5)), "neighbours", "plain", 2),
     ],

@@ -1,5 +1,7 @@
 """Transfers share a player's uplink and downlink."""
 
+from dataclasses import replace
+
 import networkx as nx
 import numpy as np
 import pytest
@@ -13,8 +15,12 @@ from nashgossip.topology import attach_alpha
 from .test_virtual import noisy
 
 
-def arrivals(graph, network, until, gossip=None):
-    """The time, sender, receiver and sequence number of each delivery, and the simulation."""
+def arrivals(graph, network, until, gossip=None, read_at="end"):
+    """The time, sender, receiver and sequence number of each delivery, and the simulation.
+
+    If moves read at their end, a message is delivered at the moment of its arrival.
+    """
+    network = replace(network, read_at=read_at)
     simulation = Simulation(noisy(attach_alpha(graph, 0.3), gossip or Gossip(every=None)), 0, network)
     seen = []
     simulation.on_delivery = lambda a, b, message: seen.append((simulation._world.time, a, b, message.sequence))
@@ -26,7 +32,8 @@ def arrivals(graph, network, until, gossip=None):
 def in_transit(simulation):
     state = simulation.state()
     queued = sum(len(transfers) for *_, transfers in state["shared"]["connections"])
-    return queued + sum(kind == "deliver" for *_, kind, _ in state["queue"])
+    held = len(state["waiting"]["held"]) if "waiting" in state else 0
+    return queued + held + sum(kind == "deliver" for *_, kind, _ in state["queue"])
 
 
 @pytest.mark.parametrize("side", ["uplink", "downlink"])
@@ -65,11 +72,12 @@ def test_an_overloaded_link_sends_the_newest_messages_and_serves_every_edge(side
     assert len(seen) + 3 + simulation.counts["replaced"] == 3 * 61
 
 
-def test_every_message_is_delivered_lost_replaced_or_in_transit():
+@pytest.mark.parametrize("read_at", ["start", "end"])
+def test_every_message_is_delivered_lost_replaced_or_in_transit(read_at):
     network = Network(
         Duration("exponential"), link=Link(Duration("exponential", 2.0), loss=0.2), uplink=100.0, downlink=60.0
     )
-    seen, simulation = arrivals(nx.complete_graph(4), network, 30.0, Gossip())
+    seen, simulation = arrivals(nx.complete_graph(4), network, 30.0, Gossip(), read_at)
     sent = sum(3 * (player.moves + 1) for player in simulation.players.values())
     counts = simulation.counts
     assert min(len(seen), counts["lost"], counts["replaced"]) > 10

@@ -304,12 +304,13 @@ def test_a_share_of_messages_is_lost() -> None:
     assert abs(simulation.counts["lost"] / sent - 0.3) < STANDARD_ERRORS * error
 
 
-def test_latency_and_bandwidth_delay_by_what_they_say() -> None:
-    """A message of 2 rows has 16 bytes: 1.25 + 16/64 = 1.5 from the move at 0 to the move at 2."""
-    network = Network(link=Link(Duration("constant", 1.25), bandwidth=64.0))
-    seen = list(virtual(quiet([0.0, 0.0, 8.0, 0.0]), seed=0, moves=3, network=network))
-    assert [o.messages for o in seen] == [0, 0, 8, 16]
-    assert [float(o.means[1, 0]) for o in seen if o.means is not None] == pytest.approx([0, 0, 0.35 * 8, 0.35 * 8])
+@pytest.mark.parametrize(("read_at", "move"), [("start", 3), ("end", 2)])
+def test_latency_and_bandwidth_delay_by_what_they_say(read_at: Any, move: int) -> None:
+    """A message of 2 rows has 16 bytes, and arrives at 1.25 + 16/64 = 1.5, in the middle of the second move."""
+    network = Network(link=Link(Duration("constant", 1.25), bandwidth=64.0), read_at=read_at)
+    seen = list(virtual(quiet([0.0, 0.0, 8.0, 0.0]), seed=0, moves=move + 1, network=network))
+    assert [o.messages for o in seen] == [0] * move + [8, 16]
+    assert [float(o.means[1, 0]) for o in seen if o.means is not None] == pytest.approx([0] * move + [0.35 * 8] * 2)
 
 
 def test_a_link_of_its_own_holds_for_that_edge_alone() -> None:

@@ -155,11 +155,6 @@ def test_a_straggler_has_not_stalled(churn, outcome):
     assert any("not moved since" in reason for reason in diagnosis.reasons)
 
 
-def reading_early(network, way):
-    """Players that wait always read their messages at the start of a move, and refuse the setting."""
-    return replace(network, read_at="start") if way == "reading at the start" else network
-
-
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize(
     "network",
@@ -172,7 +167,7 @@ def reading_early(network, way):
     ids=["all leave", "nobody joins", "no move ever ends", "nothing arrives"],
 )
 def test_no_failure_makes_a_run_hang(way, network):
-    assert last(quiet([0, 1, 2]), reading_early(network, way), 5, **WAYS[way]).time == 5
+    assert last(quiet([0, 1, 2]), network, 5, **WAYS[way]).time == 5
 
 
 def test_a_player_without_neighbours_does_not_run_away_from_its_listeners():
@@ -183,7 +178,7 @@ def test_a_player_without_neighbours_does_not_run_away_from_its_listeners():
 @pytest.mark.slow_after(1)
 @pytest.mark.parametrize("way", WAYS)
 def test_a_run_that_waits_resumes_exactly(way, tmp_path):
-    network = reading_early(replace(NASTY, uplink=150.0, downlink={0: 90.0, 1: 200.0}), way)
+    network = replace(NASTY, uplink=150.0, downlink={0: 90.0, 1: 200.0})
     game, saved = noisy(gossip=POLICIES["push and pull"]), []
     settings = {"seed": 5, "moves": 6, "network": network, "keep_states": True, **WAYS[way]}
 
@@ -218,7 +213,7 @@ def test_staleness_since_sending_includes_the_time_in_transit(read_at, latency, 
 
 @pytest.mark.parametrize("way", ["neighbours", "reading at the start"])
 def test_staleness_counts_a_move_that_has_read_its_messages(way):
-    seen = last(quiet([0, 1, 2]), reading_early(Network(POISSON), way), 8, **WAYS[way])
+    seen = last(quiet([0, 1, 2]), Network(POISSON), 8, **WAYS[way])
     assert all(view.staleness_since_sent >= view.staleness >= 1 for view in seen.players)
 
 
@@ -231,7 +226,7 @@ def test_a_barrier_with_lost_messages_has_the_prediction_of_rounds_with_that_los
 @pytest.mark.slow_after(1)
 @pytest.mark.parametrize("way", WAYS)
 def test_the_replay_predicts_the_error_of_a_run_that_waits(way):
-    network = reading_early(Network(POISSON, link=Link(0.3), churn=Churn(30.0, 2.0)), way)
+    network = Network(POISSON, link=Link(0.3), churn=Churn(30.0, 2.0))
     outcome = play(noisy(), Virtual(network, **WAYS[way]), moves=60)
     assert outcome.outcome == "converged"
 

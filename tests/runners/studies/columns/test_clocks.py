@@ -68,14 +68,14 @@ def test_moves_are_counted_and_differ_from_time_with_a_fast_player(runs):
 
 
 def test_staleness_since_sending_includes_the_moves_in_transit(runs):
-    # A message is sent at a move, and arrives 2.5 moves later.
-    assert {(p["staleness"], p["staleness_since_sent"]) for p in runs["unitless"].players} == {(1.0, 3.0)}
+    # A message is sent at a move, arrives 2.5 moves later, and is read by the move that begins next.
+    assert {(p["staleness"], p["staleness_since_sent"]) for p in runs["unitless"].players} == {(1.0, 4.0)}
     assert {(p["staleness"], p["staleness_since_sent"]) for p in runs["rounds"].players} == {(1.0, 1.0)}
 
 
 def test_records_that_a_resumed_run_reads_keep_the_clocks_and_staleness(runs):
     *_, last = read_trace(runs["unitless"].records)
-    assert (last.simulated_time, last.moves, last.players[0].staleness_since_sent) == (24.0, 12.0, 3.0)
+    assert (last.simulated_time, last.moves, last.players[0].staleness_since_sent) == (24.0, 12.0, 4.0)
 
 
 def test_axes_of_an_earlier_version_are_derived(runs, tmp_path):

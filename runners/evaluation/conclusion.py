@@ -87,7 +87,7 @@ def conclude(
     diagnosis = diagnose_run(monitor, prediction, measured_rows, approach)
     verdicts = {}
     if isinstance(game, Game):
-        verdicts = player_verdicts(game, last, diagnosis, prediction.spectral_radius)
+        verdicts = player_verdicts(game, last, diagnosis, prediction)
         is_sample = measurements is not None and bool(measurements._finishing.unchecked)
         diagnosis = with_nash_condition(diagnosis, game, verdicts, is_sample=is_sample)
     copying = parts.copying_of(game, last, first_searches or {})

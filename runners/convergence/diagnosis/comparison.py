@@ -186,6 +186,9 @@ class Slope:
 
 _LEAST_POINTS = 3
 
+_WEIGHTLESS = 1e-7
+"""The fraction of the first amplitude below which the weight of a record in the fit vanishes by rounding."""
+
 
 def measured_slope(
     times: Array,
@@ -235,6 +238,8 @@ def _measurable(times: Array, amplitudes: Array, mode: Mode) -> NDArray[np.intp]
     """
     late = np.flatnonzero(times >= mode.after)
     least = max(ABOVE_NOISE * (mode.noise or 0.0), np.finfo(float).tiny)
+    if len(late):
+        least = max(least, _WEIGHTLESS * amplitudes[late[0]])
     kept = late[np.logical_and.accumulate(amplitudes[late] > least)]
     is_usable = len(kept) >= _LEAST_POINTS and np.ptp(times[kept]) > 0 and np.isfinite(amplitudes[kept]).all()
     return kept if is_usable else None

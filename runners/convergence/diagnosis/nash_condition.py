@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 
 from ....agents.metrics.results import Difference, NashCheck
-from ....games import Game
+from ....games import Game, Prediction
 from ....games.game import title_of
 from ....topology._support.values.mappings import without
 from ...engines.observation import Observation
@@ -30,17 +30,21 @@ def unchecked_players(game: Game, most: int, seed: int) -> frozenset[Hashable]:
     return frozenset(players[most:])
 
 
-def player_verdicts(game: Game, last: Observation, diagnosis: DiagnosisData, radius: float) -> dict[Hashable, Verdict]:
-    """Returns the verdict on each checked player, given the spectral `radius` ρ of the weights.
+def player_verdicts(
+    game: Game, last: Observation, diagnosis: DiagnosisData, prediction: Prediction
+) -> dict[Hashable, Verdict]:
+    """Returns the verdict on each checked player.
 
-    A player is compared with messages on which it has not trained yet. Until the run has settled, these change its
-    mixture by up to ρ^(moves + 1) in rounds. So much of a difference is not held against the player.
+    A player is compared with messages on which it has not trained yet. Until the run has settled, the difference that
+    these can make is not held against the player; see `_untrained_share`.
     """
     verdicts = {}
     for player, view in zip(game.players, last.players, strict=True):
         check = last._findings[player].nash_check if player in last._findings else None
         if check is not None:
-            verdicts[player] = _verdict(check, 0.0 if diagnosis.stationary else radius ** (view.moves + 1))
+            verdicts[player] = _verdict(
+                check, 0.0 if diagnosis.stationary else _untrained_share(view.moves, prediction)
+            )
     return verdicts
 
 
@@ -80,6 +84,18 @@ def _clearest_failure(failed: Mapping[str, Verdict]) -> Finding:
     worst = max(ranks, key=ranks.__getitem__)
     also = Finding("Nash check also failed", players=without(failed, worst)) if len(failed) > 1 else None
     return Finding("Nash check failed", player=worst, detail=failed[worst]["detail"], others=also)
+
+
+def _untrained_share(moves: int, prediction: Prediction) -> float:
+    """Returns the share of its mixture by which a player may lag, which is ρ^(hops + 1) for the spectral radius ρ.
+
+    The result is infinite for a player that has not moved, because it has not trained on any message.
+    """
+    if not moves:
+        return np.inf
+    schedule = prediction.schedule
+    moves_per_hop = 1 + schedule.lag if schedule.clock == "rounds" else 1 + schedule.overlapping
+    return float(prediction.spectral_radius ** (moves / moves_per_hop + 1))
 
 
 def _verdict(check: NashCheck, lag: float) -> Verdict:

@@ -113,7 +113,7 @@ def _delayed_mode(reference: Reference) -> Mode | None:
         return replace(mode, rate=rate)
     eta = game.specs[game.players[0]].step.size  # The rate is known only if all step sizes are equal.
     kept = update_eigenvalue(mode.rate, eta, schedule)
-    return replace(mode, rate=rate, after=mode.after + settling_time((kept - 1 + eta) / eta, eta, schedule))
+    return replace(mode, rate=rate, after=max(mode.after, settling_time((kept - 1 + eta) / eta, eta, schedule)))
 
 
 def replay_run(monitor: Monitor, reference: Reference, moves: NDArray[np.int64] | None = None) -> Replay:

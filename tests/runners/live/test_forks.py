@@ -41,6 +41,14 @@ def test_each_half_of_a_cut_graph_reaches_its_own_equilibrium_as_predicted(setti
     assert [(fork["time"], "topology.file" in fork["changes"]) for fork in run.about["forks"]] == [(20, True)]
 
 
+@pytest.mark.parametrize(("before", "after", "age"), [("start", "end", 1), ("end", "start", 2)])
+def test_a_branch_reads_its_messages_at_another_moment(before, after, age):
+    game = gaussians({"play.runner": "virtual", "network.latency": 0.5, "network.read_at": before}).advance(4)
+    used = game.fork(settings={"network.read_at": after}).finish().frame("messages")
+    assert set(used.query("move <= 4")["age"]) == {3 - age}
+    assert set(used.query("move > 5")["age"]) == {age}
+
+
 def halves_rows(context):
     return context.rows.select(np.arange(len(context.rows) // 2))
 

@@ -31,7 +31,7 @@ NETWORKS = {
     "rounds": Network(),
     "lossy rounds": Network(link=Link(loss=0.3)),
     "lossy clocks": Network(compute=Duration("exponential"), link=Link(loss=0.1)),
-    "very lossy clocks": Network(compute=Duration("exponential"), link=Link(0.5, loss=0.6)),
+    "very lossy clocks": Network(compute=Duration("exponential"), link=Link(0.5, loss=0.75)),
 }
 MOVES = (1, 2, 3, 5, 8, 12, 20)
 
@@ -47,7 +47,7 @@ def diagnoses(game, lengths=MOVES, repeats=2):
 
 
 def false_verdicts(network, diagnosis):
-    """Only a loss of more than half of the messages is a bottleneck."""
+    """Only a loss that more than halves the convergence rate is a bottleneck."""
     verdicts = {diagnosis.outcome, *(one.name for one in diagnosis.signatures)}
     verdicts |= {one.figure for one in diagnosis.comparisons if one.verdict == "disagrees"}
     return verdicts - {"converged", "budget reached", BOTTLENECK if network == "very lossy clocks" else None}

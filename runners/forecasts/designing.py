@@ -27,7 +27,7 @@ from ..experiments.experiment import Experiment, ExperimentError, has_auto_moves
 from ..experiments.prepare import Prepared, prepare_for_forecast, reading
 from ..experiments.sections.data.players import names_in
 from ..experiments.sections.section import given as given_in
-from ..experiments.sections.topology.keys import AlphaSection
+from ..experiments.sections.topology.keys import DEFAULT_SELF_WEIGHT
 from ..experiments.tuned_weights import Played, Tuner, require_tunable
 from .forecasting import setting_forecast
 from .result import Forecast
@@ -190,7 +190,7 @@ def _lead(tuner: Tuner, grid: Grid, allowed: Links, best: Played) -> str:
     if not best.score.reaches:
         return ""
     links = random_links(int(senders_of(best.candidate.shares).max()), allowed)
-    self_weight = grid.self_weights[0] if len(grid.self_weights) == 1 else AlphaSection().self_weight
+    self_weight = grid.self_weights[0] if len(grid.self_weights) == 1 else DEFAULT_SELF_WEIGHT
     untuned = grid._replace(self_weights=[self_weight]).candidates(shares_of(links, np.ones(len(links))))
     equal, tuned = (_relative_cost(tuner, grid, one[0], best) for one in (untuned, grid.on_links(links)))
 

@@ -204,7 +204,7 @@ class Grid(NamedTuple):
                 distances = distances[: int(playable) + 1]
             else:  # The players could only be passing through the target.
                 distances[-1] = max(distances[-HELD * hop - 1 :].max(), limit)
-            ticks = np.arange(len(distances))
+            ticks = np.arange(len(distances), dtype=np.float64)
             score = self.goal.score(
                 distances, pace.start + ticks * pace.tick, ticks * pace.moves * len(pace.hops) * size
             )

@@ -3,14 +3,18 @@
 import math
 from dataclasses import dataclass
 from functools import cached_property
-from typing import NamedTuple, final
+from typing import Any, NamedTuple, final
 
 import numpy as np
+from numpy.typing import NDArray
 from scipy.sparse import csr_array
 
 from ....topology._support.values.arrays import Integers
 from ...families.base import Array
 from .timing import MOST_TICKS
+
+type Floats = NDArray[Any]
+"""An array in single or double precision."""
 
 HELD = 2
 """The further rounds for which a distance must stay at a target, since players can overshoot the pooled data."""
@@ -39,7 +43,7 @@ class Edges(NamedTuple):
     own: Array
     receivers: Integers
     senders: Integers
-    weights: Array
+    weights: Floats
     hops: Integers
 
     @staticmethod
@@ -65,7 +69,7 @@ def ends_of(shares: csr_array) -> tuple[Integers, Integers]:
 class History:
     """The values that N players send at each tick, `[N, d]` each, and their weighted sums at the receivers."""
 
-    def __init__(self, edges: Edges, like: Array, ticks: int) -> None:
+    def __init__(self, edges: Edges, like: Floats, ticks: int) -> None:
         count = len(edges.own)
         hops = np.minimum(edges.hops, ticks + 1)
         self._longest = int(hops.max(initial=1))
@@ -95,7 +99,7 @@ class Flow:
         totals: s, `[T + 1, N]`.
     """
 
-    def __init__(self, edges: Edges, means: Array, ticks: int, noise: Array | None = None) -> None:
+    def __init__(self, edges: Edges, means: Floats, ticks: int, noise: Array | None = None) -> None:
         """Plays T `ticks`. `noise`, `[T + 1, N, P]`, is added to the last P components of the messages."""
         self._edges = edges
         arriving = np.zeros((ticks + 2, len(means)), means.dtype)
@@ -111,7 +115,7 @@ class Flow:
                 self.messages[tick] = self.states[tick]
                 self.messages[tick, :, -noise.shape[2] :] += noise[tick]
 
-    def adjoints(self, slopes: Array) -> Array:
+    def adjoints(self, slopes: Floats) -> Floats:
         """Returns the total derivative of a loss by each state, given its partial ones, `[T + 1, N, d]` each."""
         edges = self._edges
         last = len(slopes) - 1

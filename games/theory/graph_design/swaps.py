@@ -7,7 +7,7 @@ import numpy as np
 from ....topology._support.values.arrays import Integers
 from ...families.base import Array
 from .links import Links
-from .mixing import Edges, Flow
+from .mixing import Edges, Floats, Flow
 
 _SLOTS_AT_ONCE = 160
 """The number of slots among which one step looks for swaps."""
@@ -40,8 +40,8 @@ class Swapping:
         self, offsets: Array, rows: Array, allowed: Links, hops: Integers, degree: int, ends: list[int]
     ) -> None:
         self._count = len(rows)
-        self._means = np.pad(offsets, ((0, 1), (0, 0))).astype(np.float32)
-        self._weights = np.append(rows / rows.mean(), 0.0).astype(np.float32)
+        self._means: Floats = np.pad(offsets, ((0, 1), (0, 0))).astype(np.float32)
+        self._weights: Floats = np.append(rows / rows.mean(), 0.0).astype(np.float32)
         self._own = np.full(self._count + 1, degree * _SELF_WEIGHT)
         self._allowed = allowed
         self._hops = hops
@@ -106,7 +106,7 @@ class Swapping:
             (i == self._count) | (j == self._count) | (self._allowed[i % self._count, j % self._count] & is_new)
         )
 
-    def _changes(self, flow: Flow, i: Integers, j: Integers) -> Array:
+    def _changes(self, flow: Flow, i: Integers, j: Integers) -> Floats:
         """Returns the change of the loss, to second order, if the receiver of slot a gets the sender of slot b."""
         adjoints, curvatures = self._derivatives(flow)
         hops = self._hops_of(i[:, None], j)
@@ -141,21 +141,21 @@ class Swapping:
         change[i == self._count] = 0
         return change
 
-    def _derivatives(self, flow: Flow) -> tuple[Array, Array]:
+    def _derivatives(self, flow: Flow) -> tuple[Floats, Floats]:
         """Returns half the gradient of the loss in each state, `[T + 1, N, d]`, and half its curvature there."""
         ticks, count, width = flow.states.shape
-        slopes = np.zeros((ticks, count, width + _PROBES), np.float32)
+        slopes: Floats = np.zeros((ticks, count, width + _PROBES), np.float32)
         slopes[self._ends, :, :width] = flow.states[self._ends]
         slopes[self._ends, :, width:] = self._rng.choice([-1.0, 1.0], (len(self._ends), count, _PROBES))
         adjoints = flow.adjoints(slopes)
         return adjoints[..., :width], (adjoints[..., width:] ** 2).mean(axis=2)
 
 
-def _dot(a: Array, b: Array) -> Array:
+def _dot(a: Floats, b: Floats) -> Floats:
     return np.asarray(np.einsum("ad,ad->a", a, b)[:, None])
 
 
-def _best_pairs(change: Array, receivers: Integers, nobody: int) -> Integers:
+def _best_pairs(change: Floats, receivers: Integers, nobody: int) -> Integers:
     """Returns pairs of slots with a negative change and different receivers, the best first, `[pairs, 2]`."""
     owners = np.where(receivers == nobody, nobody + np.arange(len(receivers)), receivers)
     change[owners[:, None] == owners] = np.inf

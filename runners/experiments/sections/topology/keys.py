@@ -10,6 +10,8 @@ from .....topology._support.plugins import check_reference
 from ..input_path import InputPath
 from ..section import ColumnRoles, Conflict, Key, NoEffect, Section, given, key, means_nothing
 
+DEFAULT_SELF_WEIGHT = 0.3
+
 TUNED = "tuned"
 """The scheme whose weights are chosen for the data and the network, once the players exist."""
 
@@ -107,7 +109,7 @@ class AlphaSection(Section):
         label="weighting scheme",
     )
     self_weight: float | dict[str, float] = key(
-        0.3,
+        DEFAULT_SELF_WEIGHT,
         "The weight of private data: a number, or a mapping by player with a `default`.",
         _UNUSED_BY_BASE,
         label="self-weight α",

@@ -178,9 +178,9 @@ class Tuner:
             )
             run = run.until(max(int(np.searchsorted(run.times, goal.time_limit, "right")) - 1, 0))
             arrivals = goal.arrivals(run.pooled_curve)
-            if len(run.times) <= length - 1 or (
-                len(arrivals) >= len(expected) and min(arrivals, default=0) + spare <= length
-            ):
+            has_ended = len(run.times) < length
+            is_as_expected = len(arrivals) >= len(expected) and min(arrivals, default=0) + spare <= length
+            if has_ended or is_as_expected:
                 break
         if arrivals:
             run = run.until(arrivals[-1] + spare)

@@ -7,7 +7,8 @@ Each site has 160 rows of Letter Recognition, in two shards of the rows sorted b
 uplink has 20 Mbit/s. Designs have at most three neighbours, and the target is a quarter of the distance of training
 alone. Each baseline gets the search over edge weights, self-weights and message sizes that a design has on this
 network. The design and the baseline with the best forecast are played with the default models, each for the length that
-a design chooses. A time in play counts only if the target is held to the end.
+a design chooses. A time in play counts only if the target is held to the end. The accuracy is measured with seed 0,
+because the predictors take most of the time.
 """
 
 import argparse
@@ -61,10 +62,11 @@ def in_play(rows: Any, graph: Any, settings: dict[str, Any], target: float) -> t
     """Returns the time from which a run holds the target, and the mean accuracy of its sites at the end."""
     with tempfile.TemporaryDirectory() as folder:
         quick = {"after_play": [], "play.baseline": False, "play.every": 1, "play.measure": 0}
-        quick["model.personal.curve"] = False
+        is_scored = settings["seed"] == 0
+        quick |= {"model.personal.curve": False} if is_scored else {"model.personal.kind": None}
         run = ng.run_data(rows, **ROLES, graph=graph, settings=settings | quick, out=f"{folder}/run")
         frame = run.frame()
-        accuracy = run.summary["accuracy"]["mean"]
+        accuracy = run.summary["accuracy"]["mean"] if is_scored else math.nan
     is_held = frame["pooled_mean"][::-1].cummax()[::-1] <= target
     return frame["simulated_time"][is_held].min() if is_held.any() else math.inf, accuracy
 

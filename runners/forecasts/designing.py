@@ -115,7 +115,10 @@ def design_experiment(experiment: Experiment, wish: Wish) -> Design:
     if math.isfinite(grid.goal.time_limit) and best.run.record_at(Target(grid.goal.target)) is None:
         settings["play.moves"] += 1  # The time limit ends the run.
     summary = " ".join(filter(None, [_summary(best, graph, wish), lead]))
-    forecast = setting_forecast(replace(ready, game=best.game), best.run, Target(grid.goal.target), {})
+    unlimited = with_keys(ready.experiment, "play", time_limit=None)  # Unlike other forecasts, this one ends there.
+    forecast = setting_forecast(
+        replace(ready, experiment=unlimited, game=best.game), best.run, Target(grid.goal.target), {}
+    )
     return Design(graph, settings, Forecast((), [replace(forecast, rows=best.candidate.samples)]), summary)
 
 
@@ -192,7 +195,11 @@ def _lead(tuner: Tuner, grid: Grid, allowed: Links, best: Played) -> str:
     links = random_links(int(senders_of(best.candidate.shares).max()), allowed)
     self_weight = grid.self_weights[0] if len(grid.self_weights) == 1 else DEFAULT_SELF_WEIGHT
     untuned = grid._replace(self_weights=[self_weight]).candidates(shares_of(links, np.ones(len(links))))
-    equal, tuned = (_relative_cost(tuner, grid, one[0], best) for one in (untuned, grid.on_links(links)))
+    equal = _relative_cost(tuner, grid, untuned[0], best)
+    tuned: float | None = 1.0
+    if not np.array_equal(links, best.candidate.links):
+        tuned = _relative_cost(tuner, grid, grid.on_links(links)[0], best)
+    tuned = min(filter(None, (tuned, equal)), default=None)
 
     def needs(cost: float | None) -> str:
         return "misses the target" if cost is None else f"needs {cost:.1f} times the {grid.goal.objective}"

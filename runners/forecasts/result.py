@@ -138,6 +138,8 @@ class SettingForecast:
 
     def why_unreached(self, goal: str) -> str:
         """Returns a clause that says why the setting has no time to the target, which `goal` names."""
+        if all(len(run.times) == 1 for run in self.runs):
+            return "the run ends before its first round or unit of time is complete"
         if not any(run.bytes.any() for run in self.runs):
             return "no message arrives"
         if self.target.is_pooled:

@@ -1,35 +1,61 @@
 """Chooses the edges of a design. A matrix of links, `[N, N]`, is true where a row's player receives from a column's."""
 
 from collections.abc import Iterator
+from typing import NamedTuple
 
 import networkx as nx
 import numpy as np
 from scipy.optimize import linear_sum_assignment
 from scipy.sparse import csr_array
 
-from ....topology._support.values.arrays import Mask
+from ....topology._support.values.arrays import Integers, Mask
 from ...families.base import Array
 
 type Links = Mask
 
 
-def assigned_links(offsets: Array, degree: int, allowed: Links, *, sweeps: int = 2) -> Links:
+class Degrees(NamedTuple):
+    """The number of each player's senders and of its receivers, or limits on these numbers, `[N]` each."""
+
+    senders: Integers
+    receivers: Integers
+
+    @staticmethod
+    def of(links: Links) -> Degrees:
+        """Returns the degrees of a graph."""
+        return Degrees(links.sum(axis=1), links.sum(axis=0))
+
+    @staticmethod
+    def equal(count: int, degree: int) -> Degrees:
+        """Returns the same limit for `count` players."""
+        return Degrees(np.full(count, degree), np.full(count, degree))
+
+    @property
+    def most(self) -> int:
+        """The largest of all numbers."""
+        return int(max(self.senders.max(), self.receivers.max()))
+
+
+def assigned_links(offsets: Array, limits: Degrees, allowed: Links, *, sweeps: int = 2) -> Links:
     """Returns links with which the `offsets`, `[N, d]`, of each player's senders have a sum near 0.
 
-    Each player has at most `degree` senders and as many receivers, among the `allowed` ones. The graph is a union of
+    Each player keeps its `limits`, and uses only `allowed` edges. The graph is a union of partial
     permutations. Each solves an assignment problem, given the others, once in each of the `sweeps`.
 
     Source: Le Bars et al., *Refined convergence and topology learning for decentralized SGD with heterogeneous data*,
     arXiv 2204.04452.
     """
+    degree = limits.most
     gram = offsets @ offsets.T
-    forbidden = 4 * degree * len(gram) * (np.abs(gram).max() or 1.0)
+    span = 2 * degree * (np.abs(gram).max() or 1.0)
+    forbidden = 2 * degree * len(gram) * span
     layers = np.zeros((degree, *gram.shape), bool)
     for k in [*range(degree)] * sweeps:
         layers[k] = False
         links = layers.any(axis=0)
         cost = csr_array(links) @ gram if links.any() else gram
-        is_free = allowed & ~links
+        cost = cost + span * links.sum(axis=1, keepdims=True)  # If senders are scarce, those who have fewest go first.
+        is_free = allowed & ~links & (limits.senders > k)[:, None] & (limits.receivers > k)
         layers[k][linear_sum_assignment(np.where(is_free, cost, forbidden))] = True
         layers[k] &= is_free
     return np.asarray(layers.any(axis=0))
@@ -51,9 +77,12 @@ def one_way(allowed: Links) -> Links:
 
 def random_links(degree: int, allowed: Links) -> Links:
     """Returns allowed links that ignore the data and the network, with at most `degree` senders and receivers."""
+    if degree >= Degrees.of(allowed).most:
+        return allowed
     if allowed.sum() == len(allowed) * (len(allowed) - 1):
         return next(usual_links(len(allowed), degree))
-    return assigned_links(np.random.default_rng(0).normal(size=allowed.shape), degree, allowed, sweeps=1)
+    offsets = np.random.default_rng(0).normal(size=allowed.shape)
+    return assigned_links(offsets, Degrees.equal(len(allowed), degree), allowed, sweeps=1)
 
 
 def usual_links(count: int, degree: int) -> Iterator[Links]:

@@ -10,7 +10,8 @@ import numpy as np
 from ....topology._support.values.arrays import Mask
 from ...families.base import Array
 from .candidates import Candidate, Grid, shares_of
-from .links import Links, assigned_links, one_way, usual_links
+from .fast_edges import FastEdges
+from .links import Degrees, Links, assigned_links, one_way, usual_links
 from .swaps import Swapping
 from .timing import in_ticks
 
@@ -27,6 +28,9 @@ _REFINED_PLAYERS = 400
 """The number of first graphs that are refined, times the number of players, but from 1 to 6."""
 
 _SWAP_STEPS = 100
+
+_RESTARTED_PLAYERS = 64
+"""The number of searches by swaps, times the number of players. Few players have many poor local optima."""
 
 _SCREENED_SELF_WEIGHT = 0.05
 
@@ -45,11 +49,11 @@ _MOST_LACKING = 0.01
 
 @dataclass(frozen=True, eq=False)
 class _Start:
-    """A first graph with its best settings, and the edges and the degree with which it was built."""
+    """A first graph with its best settings, and the edges and the limits with which it was built."""
 
     candidate: Candidate
     allowed: Links
-    degree: int
+    limits: Degrees
 
 
 @final
@@ -73,7 +77,7 @@ class Search:
         self._pooled_shares = np.average(class_shares, axis=0, weights=grid.rows)
         self._can_have = _spread(self._has_class, allowed)
         self._count = len(allowed)
-        self._widest = _degree_of(allowed)
+        self._widest = Degrees.of(allowed).most
         self._limit = min(limit or self._widest, self._widest)
         self._is_complete = allowed.sum() == self._count * (self._count - 1)
         self._offsets = grid.mixing.offsets * (grid.rows / grid.rows.mean())[:, None]  # Senders count by their rows.
@@ -95,30 +99,20 @@ class Search:
     def _starts(self) -> Iterator[_Start]:
         is_thorough = self._grid.is_thorough
         degrees = sorted({min(degree, self._limit) for degree in DEGREES}, reverse=True)
-        samples = self._grid.sizes[0]
         for degree in degrees if is_thorough else degrees[:1]:
-            times = self._hop_times(samples, degree)
-            nearest = times <= times.min(axis=1, keepdims=True)
-            shares = _FAST_SHARES if is_thorough else _FEW_FAST_SHARES
-            bounds = np.quantile(times[self._allowed], shares, method="lower")
-            if self._grid.timing.mode != "asynchronous":  # A round waits for the most remote player anyway.
-                bounds = np.maximum(bounds, times[self._allowed & nearest].max())
-            for bound in np.unique(bounds)[::-1]:
-                fast = self._allowed & ((times <= bound) | nearest)
-                graphs = [assigned_links(self._offsets, degree, fast, sweeps=2 if is_thorough else 1)]
+            edges = FastEdges(self._grid.timing, self._allowed, self._grid.sizes[0], degree)
+            for bound in edges.bounds(_FAST_SHARES if is_thorough else _FEW_FAST_SHARES):
+                fast, limits = edges.within(bound)
+                graphs = [assigned_links(self._offsets, limits, fast, sweeps=2 if is_thorough else 1)]
                 if degree == 1 and not self._is_complete:
-                    graphs.append(assigned_links(self._offsets, degree, one_way(fast)))
-                if self._limit == self._widest and degree == degrees[0] and is_thorough:
-                    graphs.append(fast)
+                    graphs.append(assigned_links(self._offsets, limits, one_way(fast)))
                 for links in graphs:
-                    width = max(degree, _degree_of(links))
-                    yield _Start(self._screening.candidates(shares_of(links, self._grid.rows))[0], fast, width)
+                    yield _Start(self._screened(links), fast, limits)
+                if degree == DEGREES[-1] < self._limit == self._widest and is_thorough:
+                    yield _Start(self._screened(fast), fast, Degrees.of(fast))
 
-    def _hop_times(self, samples: int, degree: int) -> Array:
-        """Returns the `Timing.hop_times` of all pairs of players, which are infinite if the edge is not allowed."""
-        players = np.arange(self._count)
-        times = self._grid.timing.hop_times(players[:, None], players, samples, degree)
-        return np.where(self._allowed, times, np.inf)
+    def _screened(self, links: Links) -> Candidate:
+        return self._screening.candidates(shares_of(links, self._grid.rows))[0]
 
     def _promising(self, starts: list[_Start]) -> list[_Start]:
         """Returns the first graphs that are worth refining."""
@@ -147,55 +141,64 @@ class Search:
 
     def _refined(self, start: _Start) -> list[Candidate]:
         candidate = start.candidate
-        if not 1 < start.degree <= DEGREES[-1]:
+        if not _can_swap(start.limits):
             return self._grid.on_links(candidate.links)
         allowed = self._allowed if self._grid.timing.mode == "asynchronous" else start.allowed
         horizons = candidate.horizons()
         found = self._grid.candidates(candidate.shares) if self._grid.is_thorough else []
         for ends in horizons if self._grid.is_thorough and candidate.pace.usual_hop == 1 else horizons[-1:]:
-            found += self._grid.on_links(self._swapped(candidate, candidate.links, allowed, start.degree, ends))
+            found += self._grid.on_links(self._swapped(candidate, candidate.links, allowed, start.limits, ends))
         return found
 
     def _hastened(self, best: Candidate) -> list[Candidate]:
         """Swaps edges for an earlier tick again and again, as long as that helps."""
-        degree = _degree_of(best.links)
+        edges = self._edges_like(best)
+        _, limits = edges.within(edges.slowest(best.links))
         found: list[Candidate] = []
-        for _ in range(_MOST_REPEATS if 1 < degree <= DEGREES[-1] else 0):
+        for _ in range(_MOST_REPEATS if _can_swap(limits) else 0):
             ends = [max(tick - 1, 1) for tick in best.horizons()[0]]
-            new = self._grid.on_links(self._swapped(best, best.links, self._allowed, degree, ends))
+            new = self._grid.on_links(self._swapped(best, best.links, self._allowed, limits, ends))
             found += new
             if new[0].score[:2] >= best.score[:2]:
                 break
             best = new[0]
         return found
 
-    def _swapped(self, like: Candidate, links: Links, allowed: Links, degree: int, ends: list[int]) -> Links:
-        grid = self._grid
-        hops = np.ones(allowed.shape, np.int64)
-        if grid.timing.mode == "asynchronous":
-            hops = in_ticks(self._hop_times(like.samples, degree), like.pace.tick)
-        if like.pace.usual_hop == 1:  # Later rounds mix further.
-            ends = ends[:1]
-        return Swapping(grid.mixing.offsets, grid.rows, allowed, hops, degree, ends).improved(links, _SWAP_STEPS)
-
     def _tightened(self, best: Candidate) -> list[Candidate]:
         """Replaces the slowest edges again and again, as long as the graph needs no further round."""
+        edges = self._edges_like(best)
         links = best.links
-        if not 1 < (degree := _degree_of(links)) <= DEGREES[-1]:
-            return []
-        times = self._hop_times(best.samples, degree)
-        least = times.min(axis=1)[self._allowed.any(axis=1)].max()
+        bound = math.inf
         found: list[Candidate] = []
         for _ in range(_MOST_REPEATS):
-            if (slowest := times[links].max()) <= least:
+            last = bound
+            bound = max(_TIGHTENING * edges.slowest(links), edges.least_bound)
+            fast, limits = edges.within(bound)
+            if bound >= last or not (links & ~fast).any() or not _can_swap(limits):
                 break
-            fast = times <= max(_TIGHTENING * slowest, least)
-            links = self._swapped(best, links & fast, fast, degree, best.horizons()[0])
+            links = self._swapped(best, links & fast, fast, limits, best.horizons()[0])
             new = self._grid.on_links(links)
             found += new
             if new[0].ticks > best.ticks:
                 break
         return found
+
+    def _edges_like(self, candidate: Candidate) -> FastEdges:
+        degree = int(np.clip(Degrees.of(candidate.links).most, 1, DEGREES[-1] + 1))
+        return FastEdges(self._grid.timing, self._allowed, candidate.samples, degree)
+
+    def _swapped(self, like: Candidate, links: Links, allowed: Links, limits: Degrees, ends: list[int]) -> Links:
+        grid = self._grid
+        hops = np.ones(allowed.shape, np.int64)
+        if grid.timing.mode == "asynchronous":
+            players = np.arange(self._count)
+            hops = in_ticks(grid.timing.hop_times(players[:, None], players, like.samples, limits), like.pace.tick)
+        if like.pace.usual_hop == 1:  # Later rounds mix further.
+            ends = ends[:1]
+        swapping = Swapping(grid.mixing.offsets, grid.rows, allowed, hops, limits, ends)
+        tries = max(min(_RESTARTED_PLAYERS // self._count, _MOST_REPEATS), 1)
+        firsts = [links, *[np.zeros_like(links)] * (tries - 1)]
+        return min((swapping.improved(first, _SWAP_STEPS) for first in firsts), key=swapping.loss_of)
 
     def _plain_graphs(self) -> Iterator[Links]:
         """Yields the graphs that ignore the data and the network."""
@@ -217,8 +220,9 @@ class Search:
         return bool(links.any(axis=1)[self._allowed.any(axis=1)].all() and lacking.mean() <= _MOST_LACKING)
 
 
-def _degree_of(links: Links) -> int:
-    return int(max(links.sum(axis=0).max(), links.sum(axis=1).max()))
+def _can_swap(limits: Degrees) -> bool:
+    """Returns whether swaps pay. A cycle is assigned as a whole, and the edges of a dense graph hardly matter."""
+    return 1 < limits.most <= DEGREES[-1]
 
 
 def _spread(has: Mask, links: Links) -> Mask:

@@ -6,7 +6,7 @@ import numpy as np
 
 from ....topology._support.values.arrays import Integers
 from ...families.base import Array
-from .links import Links
+from .links import Degrees, Links
 from .mixing import Edges, Floats, Flow
 
 _SLOTS_AT_ONCE = 160
@@ -26,7 +26,7 @@ _PATIENCE = 6
 class Swapping:
     """A local search for the edges with the least sum of squared distances at the ticks `ends`.
 
-    Each player has `degree` slots for senders, and as many for receivers. An edge joins two slots. A free slot is
+    The `limits` give each player its slots for senders and for receivers. An edge joins two slots. A free slot is
     joined to the further player N, so that one kind of swap also adds and moves edges. A step estimates the change of
     the loss for all pairs among some edges, and makes the best swaps with different receivers if they lower it.
 
@@ -37,15 +37,15 @@ class Swapping:
     """
 
     def __init__(
-        self, offsets: Array, rows: Array, allowed: Links, hops: Integers, degree: int, ends: list[int]
+        self, offsets: Array, rows: Array, allowed: Links, hops: Integers, limits: Degrees, ends: list[int]
     ) -> None:
         self._count = len(rows)
         self._means: Floats = np.pad(offsets, ((0, 1), (0, 0))).astype(np.float32)
         self._weights: Floats = np.append(rows / rows.mean(), 0.0).astype(np.float32)
-        self._own = np.full(self._count + 1, degree * _SELF_WEIGHT)
+        self._own = np.full(self._count + 1, limits.most * _SELF_WEIGHT)
         self._allowed = allowed
         self._hops = hops
-        self._degree = degree
+        self._limits = limits
         self._ends = ends
         self._rng = np.random.default_rng(0)
 
@@ -74,12 +74,15 @@ class Swapping:
         links[receivers, senders] = True
         return links[:-1, :-1]
 
+    def loss_of(self, links: Links) -> float:
+        """Returns the sum of squared distances on a graph."""
+        return self._loss(self._flow(*np.nonzero(links)))
+
     def _slots(self, links: Links) -> tuple[Integers, Integers]:
         """Returns the receivers and the senders of all edges, followed by those of the free slots that can be used."""
         players = np.arange(self._count)
-        receiving, sending = (
-            players.repeat(np.minimum(self._allowed.sum(axis), self._degree) - links.sum(axis)) for axis in (1, 0)
-        )
+        free = np.minimum(Degrees.of(self._allowed), self._limits) - Degrees.of(links)
+        receiving, sending = (players.repeat(counts) for counts in free.clip(min=0))
         receivers, senders = np.nonzero(links)
         return (
             np.concatenate([receivers, receiving, np.full(len(sending), self._count)]),

@@ -8,6 +8,7 @@ import numpy as np
 
 from ....topology._support.values.arrays import Integers
 from ...families.base import Array
+from .links import Degrees
 
 MOST_TICKS = 60
 """The number of ticks for which a graph is followed at most. A longer hop never ends."""
@@ -79,22 +80,22 @@ class Timing:
         zeros, infinite, ones = (np.broadcast_to(value, (count, count)) for value in (0.0, np.inf, 1.0))
         return Timing("synchronous", 1.0, ones[:1], zeros, infinite, infinite[0], infinite[0], ones)
 
-    def delays(self, receivers: Integers, senders: Integers, samples: int, degree: int | None = None) -> Array:
+    def delays(self, receivers: Integers, senders: Integers, samples: int, degrees: Degrees | None = None) -> Array:
         """Returns the time from the end of a move to the arrival of its message on each edge.
 
-        The edges share the uplinks and downlinks, unless `degree` gives the number of transfers on each of these.
+        The edges share the uplinks and downlinks, unless `degrees` gives the number of transfers on each of these.
         """
-        return np.asarray(self.latency[receivers, senders] + self._transfers(receivers, senders, samples, degree))
+        return np.asarray(self.latency[receivers, senders] + self._transfers(receivers, senders, samples, degrees))
 
-    def hop_times(self, receivers: Integers, senders: Integers, samples: int, degree: int | None = None) -> Array:
+    def hop_times(self, receivers: Integers, senders: Integers, samples: int, degrees: Degrees | None = None) -> Array:
         """Returns the mean time after which a sender's state is part of its receiver's; see `delays`."""
-        delays = self.delays(receivers, senders, samples, degree)
+        delays = self.delays(receivers, senders, samples, degrees)
         delivery = np.maximum(self.delivery[receivers, senders], _ROUNDING)
         compute = self._mean_compute
         if self.mode != "asynchronous":
             return np.asarray((compute[senders] + delays) / delivery)
         # A message that takes longer than a move keeps the next one waiting.
-        transfers = self._transfers(receivers, senders, samples, degree)
+        transfers = self._transfers(receivers, senders, samples, degrees)
         period = np.maximum(compute[senders], transfers)
         delays = delays + period / 2 * (transfers > compute[senders]) + period * (1 / delivery - 1)
         if np.ptp(self.compute) == 0:
@@ -132,9 +133,10 @@ class Timing:
     def _mean_compute(self) -> Array:
         return np.asarray(self.compute.mean(axis=0))
 
-    def _transfers(self, receivers: Integers, senders: Integers, samples: int, degree: int | None) -> Array:
-        sending = degree or np.bincount(senders)[senders]
-        receiving = degree or np.bincount(receivers)[receivers]
+    def _transfers(self, receivers: Integers, senders: Integers, samples: int, degrees: Degrees | None) -> Array:
+        counts = degrees or Degrees(np.bincount(receivers), np.bincount(senders))
+        sending = counts.receivers[senders]
+        receiving = counts.senders[receivers]
         per_byte = np.maximum(sending / self.uplink[senders], receiving / self.downlink[receivers])
         per_byte = np.maximum(per_byte, 1 / self.bandwidth[receivers, senders])
         return np.asarray(per_byte * (self.fixed_bytes + samples * self.row_bytes))

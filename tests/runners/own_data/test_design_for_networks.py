@@ -73,6 +73,23 @@ def test_a_round_does_not_wait_for_slow_senders_but_they_still_receive(obstacle)
     assert run["pooled_mean"].iloc[-1] <= run["pooled_mean"].iloc[0] / 4
 
 
+@pytest.mark.parametrize("mode", ["synchronous", "asynchronous"])
+def test_a_slow_downlink_gets_few_senders(mode):
+    settings = {"network.downlink": {"s02": "100 kbit/s", "default": "20 Mbit/s"}, "play.mode": mode}
+    restricted = graph_of((j, i) for j in SITES for i in SITES if i != "s02" or j == "s00")
+    assert time_of(designed(settings)) <= 1.1 * time_of(designed(settings, graph=restricted))
+
+
+def test_a_time_limit_within_the_first_round_is_named():
+    design = designed({"play.mode": "synchronous", "network.latency": "1 s", "play.time_limit": "1.5 s"})
+    assert "before its first round" in repr(design)
+    assert "beyond" not in repr(design)
+
+
+def test_edges_that_were_all_kept_save_nothing():
+    assert designed({}, graph=nx.cycle_graph(SITES, nx.DiGraph), target_pooled=0.3).summary.endswith("save nothing.")
+
+
 def test_slow_players_do_not_delay_the_others_in_asynchronous_play():
     speeds = {"network.speed": dict.fromkeys(SLOW[:2], 0.05)}
     assert time_of(designed(speeds)) <= time_of(designed(speeds, graph=designed({}).graph))

@@ -11,6 +11,7 @@ import numpy as np
 from .....games import Game
 from .....games.families.base import Array
 from .....games.theory.equilibrium import ClosedForm, NoClosedFormError
+from .....games.theory.graph_design.links import Degrees
 from .....games.theory.prediction import predict
 from ...experiment import Experiment, ExperimentError
 from ..network.building import build_network
@@ -58,7 +59,7 @@ class _Inputs:
     def delays(self) -> Array:
         """The time to deliver a message between each pair of players, `[N, N]`, if the links are otherwise idle."""
         players = np.arange(len(self._players))
-        return self._timing.delays(players, players[:, None], samples=0, degree=1)
+        return self._timing.delays(players, players[:, None], samples=0, degrees=Degrees.equal(len(players), 1))
 
     def time_to_error(self, graph: Any, error: float) -> tuple[float, float]:
         """Predicts how long the game on `graph` takes to reach `error`, if players wait for their neighbours.

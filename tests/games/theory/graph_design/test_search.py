@@ -5,7 +5,7 @@ import pytest
 
 from nashgossip.games.theory.graph_design.candidates import Grid, shares_of
 from nashgossip.games.theory.graph_design.goal import Goal
-from nashgossip.games.theory.graph_design.links import assigned_links, usual_links
+from nashgossip.games.theory.graph_design.links import Degrees, assigned_links, usual_links
 from nashgossip.games.theory.graph_design.mixing import Edges, Mixing, held
 from nashgossip.games.theory.graph_design.swaps import Swapping
 from nashgossip.games.theory.graph_design.timing import Timing
@@ -13,6 +13,7 @@ from nashgossip.games.theory.graph_design.timing import Timing
 N = 60
 ANY = ~np.eye(N, dtype=bool)
 EQUAL = np.ones(N)
+THREE = Degrees.equal(N, 3)
 PROMPT = np.ones((N, N), int)
 LATE = np.random.default_rng(3).integers(1, 5, (N, N))
 
@@ -74,8 +75,8 @@ def test_the_gradient_is_that_of_the_loss(hops):
 def test_links_keep_the_limit_in_both_directions_and_use_only_allowed_edges(density):
     offsets = skewed()[1].offsets
     allowed = ANY & (np.random.default_rng(1).random((N, N)) < density)
-    first = assigned_links(offsets, 3, allowed)
-    swapping = Swapping(offsets, EQUAL, allowed, LATE, 3, [5])
+    first = assigned_links(offsets, THREE, allowed)
+    swapping = Swapping(offsets, EQUAL, allowed, LATE, THREE, [5])
     for links in (first, swapping.improved(first, 30), swapping.improved(np.zeros_like(first), 30)):
         assert not (links & ~allowed).any()
         assert links.sum(axis=0).max() == links.sum(axis=1).max() == 3
@@ -83,8 +84,8 @@ def test_links_keep_the_limit_in_both_directions_and_use_only_allowed_edges(dens
 
 def test_each_stage_of_the_search_lowers_the_distance():
     _, mixing = skewed()
-    first = assigned_links(mixing.offsets, 3, ANY)
-    second = Swapping(mixing.offsets, EQUAL, ANY, PROMPT, 3, [2]).improved(first, 100)
+    first = assigned_links(mixing.offsets, THREE, ANY)
+    second = Swapping(mixing.offsets, EQUAL, ANY, PROMPT, THREE, [2]).improved(first, 100)
     graphs = (next(usual_links(N, 3)), first, second)
     regular, assigned, swapped = (bias_at(mixing, shares_of(links, EQUAL), 2) for links in graphs)
     assert swapped < 0.7 * assigned < 0.7 * 0.7 * regular
@@ -92,9 +93,9 @@ def test_each_stage_of_the_search_lowers_the_distance():
 
 def test_swaps_that_know_the_hops_beat_those_that_do_not():
     _, mixing = skewed()
-    first = assigned_links(mixing.offsets, 3, ANY)
-    blind = Swapping(mixing.offsets, EQUAL, ANY, PROMPT, 3, [2]).improved(first, 100)
-    timed = Swapping(mixing.offsets, EQUAL, ANY, LATE, 3, [3]).improved(first, 100)
+    first = assigned_links(mixing.offsets, THREE, ANY)
+    blind = Swapping(mixing.offsets, EQUAL, ANY, PROMPT, THREE, [2]).improved(first, 100)
+    timed = Swapping(mixing.offsets, EQUAL, ANY, LATE, THREE, [3]).improved(first, 100)
     assert bias_at(mixing, shares_of(timed, EQUAL), 3, LATE) < 0.25 * bias_at(mixing, shares_of(blind, EQUAL), 3, LATE)
 
 

@@ -226,6 +226,10 @@ _SHORTEST = 3.0
 """The shortest time, in moves per player, for which a mode must stay above its noise to count as measurable."""
 
 
+_SPARE = 5.0
+"""The factor by which a mode must exceed the least measurable amplitude after its faster start, to skip that start."""
+
+
 def _slope(value: complex, process: ErrorProcess) -> float | None:
     """Returns the slope of the log-error over time for one eigenvalue, or None if no formula applies.
 
@@ -267,10 +271,10 @@ def _has_equal_steps(update: Any) -> bool:
 
 
 def _settled(mode: Mode, value: complex, process: ErrorProcess, error: Array) -> Mode:
-    """Postpones the measurement of a mode until its faster start has passed, if the mode is still measurable then."""
+    """Postpones the measurement of a mode until its faster start has passed, if much of its decay is left then."""
     size = 1 - float(process.update.diagonal().mean())
     after = settling_time((value - 1 + size) / size, size, process.schedule.lossless) if size else 0.0
-    return replace(mode, after=after) if is_measurable(mode, error * np.exp(mode.rate * after)) else mode
+    return replace(mode, after=after) if is_measurable(mode, error * np.exp(mode.rate * after) / _SPARE) else mode
 
 
 def _measurable_mode(

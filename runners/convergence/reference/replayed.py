@@ -99,18 +99,17 @@ def compared_measurements(monitor: Monitor) -> tuple[Measurement, ...]:
 
 
 def _delayed_mode(reference: Reference) -> Mode | None:
-    """Returns the predicted mode with the rate that delay and loss give it, for a run without a replay.
+    """Returns the predicted mode with the rate that its schedule gives it, for a run without a replay.
 
     The result is None if no formula gives that rate.
     """
     game, prediction = reference.game, reference.prediction
     mode, rate, schedule = prediction.mode, prediction.rate, prediction.schedule
-    if mode is None or not isinstance(game, Game):  # `predict_fleet` includes delay and loss.
+    is_unchanged = schedule.prompt and not schedule.overlapping
+    if mode is None or is_unchanged or not isinstance(game, Game):  # `predict_fleet` includes delay and loss.
         return mode
     if rate is None:
         return None
-    if schedule.prompt:
-        return replace(mode, rate=rate)
     eta = game.specs[game.players[0]].step.size  # The rate is known only if all step sizes are equal.
     kept = update_eigenvalue(mode.rate, eta, schedule)
     return replace(mode, rate=rate, after=max(mode.after, settling_time((kept - 1 + eta) / eta, eta, schedule)))

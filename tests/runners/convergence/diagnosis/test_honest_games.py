@@ -31,7 +31,7 @@ NETWORKS = {
     "rounds": Network(),
     "lossy rounds": Network(link=Link(loss=0.3)),
     "lossy clocks": Network(compute=Duration("exponential"), link=Link(loss=0.1)),
-    "very lossy clocks": Network(compute=Duration("exponential"), link=Link(0.5, loss=0.75)),
+    "very lossy clocks": Network(compute=Duration("exponential"), link=Link(0.5, loss=0.7)),
 }
 MOVES = (1, 2, 3, 5, 8, 12, 20)
 

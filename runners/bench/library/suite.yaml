@@ -268,7 +268,7 @@ tasks:
       data: *digit_data
       model: {family: class-conditional-bernoulli, smoothing: 1.0}
       gossip: *stratified
-      network: {latency: 300 ms, bandwidth: 64 kbit/s}
+      network: {latency: 300 ms, bandwidth: 64 kbit/s, read_at: end}  # as in the recorded results
       play: {mode: asynchronous, moves: 29, samples: 500}
     candidates:
       alone: *digit_smoothing

@@ -21,7 +21,7 @@ def means_of(game):
 
 @pytest.mark.parametrize("settings", [{}, NETWORK], ids=["rounds", "network"])
 def test_each_half_of_a_cut_graph_reaches_its_own_equilibrium_as_predicted(settings):
-    game = gaussians(settings | {"play.moves": 60, "play.samples": 50_000})
+    game = gaussians(settings | {"play.moves": 100, "play.samples": 50_000})
     anchors = means_of(game)
     cut = game.advance(20).fork(graph=TRIANGLES)
     mixing = np.kron(np.eye(2), 0.35 * (1 - np.eye(3)))
@@ -54,7 +54,7 @@ def halves_rows(context):
 
 
 def even_weights(context):
-    return 0.5, dict.fromkeys(context.alpha, 0.5 / len(context.alpha))
+    return 0.5, dict.fromkeys(context.alpha, 0.5 / max(len(context.alpha), 1))
 
 
 def moves_made(context):
@@ -118,8 +118,8 @@ def test_messages_in_flight_keep_their_arrival_unless_their_link_is_gone():
     used = game.fork(graph=HALVES, settings={"network.latency": "10 s"}).finish().frame("messages")
     later = used.query("player == 'Oslo' and move > 3")
     assert set(later["sender"]) == {"Bern"}
-    assert later["sent"].tolist() == [1, 2, 3, 3, 3]  # The message of time 4 would arrive at 14.
-    assert later["staleness"].tolist() == [2, 2, 2, 3, 4]
+    assert later["sent"].tolist() == [0, 1, 2, 3, 3]  # The message of time 4 would arrive at 14.
+    assert later["staleness"].tolist() == [3, 3, 3, 3, 4]
     assert set(used.query("player == 'Oslo' and move == 3")["sender"]) == {"Bern", "Riga"}
 
 

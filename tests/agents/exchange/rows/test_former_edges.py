@@ -40,11 +40,10 @@ def game_of(samples=ROWS, **options):
 @pytest.mark.slow_after(1)
 @pytest.mark.parametrize("graphs", [EXPONENTIAL, ON_AND_OFF])
 @pytest.mark.parametrize("style", ["push", "pull"])
-@pytest.mark.parametrize("latency", [0.0, 0.4])
-def test_rounds_follow_the_matrix_of_the_graph_along_which_messages_were_sent(graphs, style, latency):
+@pytest.mark.parametrize("network", [Network(), Network(link=Link(0.4), read_at="end")])
+def test_rounds_follow_the_matrix_of_the_graph_along_which_messages_were_sent(graphs, style, network):
     game = game_of(gossip=Gossip(style))
     anchors = np.stack([game.specs[i].private_mean() for i in range(N)])
-    network = Network(link=Link(Duration("constant", latency)))
     expected = anchors
     for time, observed in enumerate(virtual(game, seed=1, moves=MOVES, graphs=cycle(graphs), network=network)):
         # The variance is at most 0.7² / (1 − 0.7²) < 1 times that of one message.

@@ -37,7 +37,7 @@ GRAPHS = {
     "regular": {"generator": "regular", "arguments": {"n": PLAYERS, "d": 3}},
     "complete": {"generator": "complete", "arguments": {"n": PLAYERS}},
 }
-_POISSON = {"play.runner": "virtual", "network.compute.kind": "exponential"}
+_POISSON = {"play.runner": "virtual", "network.compute.kind": "exponential", "network.read_at": "end"}
 SCHEDULES = {
     "rounds": {"play.moves": 18},
     "asynchronous": {**_POISSON, "play.moves": 20},

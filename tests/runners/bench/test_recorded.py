@@ -23,7 +23,7 @@ SUITE = load_suite()
 def test_suite_does_not_change_without_a_new_version():
     no_effect = {"description", "packages"}  # Neither changes a result.
     content = SUITE.model_dump(exclude_defaults=True, exclude={"tasks": {"__all__": no_effect}})
-    assert hashlib.sha256(json.dumps(content).encode()).hexdigest()[:12] == "000ca3ae01d9"
+    assert hashlib.sha256(json.dumps(content).encode()).hexdigest()[:12] == "8986bd1cd0e1"
 
 
 def test_record_has_the_chosen_candidate_of_every_method_on_every_default_task():

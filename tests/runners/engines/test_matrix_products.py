@@ -101,7 +101,7 @@ METHODS = {
 ENGINES = {
     "synchronous": lambda graphs: Virtual(graphs=graphs, mode="synchronous"),
     "equal clocks": lambda graphs: Virtual(graphs=graphs),
-    "equal clocks with latency": lambda graphs: Virtual(Network(link=Link(Duration("constant", 0.4))), graphs=graphs),
+    "equal clocks with latency": lambda graphs: Virtual(Network(link=Link(0.4), read_at="end"), graphs=graphs),
     "synchronous with random times": lambda graphs: Virtual(
         Network(Duration("exponential"), link=Link(Duration("exponential", 0.7))), graphs=graphs, mode="synchronous"
     ),

@@ -114,13 +114,13 @@ def test_a_fork_before_the_first_move_plays_like_a_new_game_on_the_same_graph():
 
 
 def test_messages_in_flight_keep_their_arrival_unless_their_link_is_gone():
-    game = clinics({"network.compute": "1 s", "network.latency": "2.5 s", "play.moves": 8}).advance(3)
+    game = clinics({"network.compute": "1 s", "network.latency": "2.5 s", "play.moves": 9}).advance(4)
     used = game.fork(graph=HALVES, settings={"network.latency": "10 s"}).finish().frame("messages")
-    later = used.query("player == 'Oslo' and move > 3")
+    later = used.query("player == 'Oslo' and move > 4")
     assert set(later["sender"]) == {"Bern"}
-    assert later["sent"].tolist() == [0, 1, 2, 3, 3]  # The message of time 4 would arrive at 14.
+    assert later["sent"].tolist() == [1, 2, 3, 4, 4]  # The message of time 5 would arrive at 15.
     assert later["staleness"].tolist() == [3, 3, 3, 3, 4]
-    assert set(used.query("player == 'Oslo' and move == 3")["sender"]) == {"Bern", "Riga"}
+    assert set(used.query("player == 'Oslo' and move == 4")["sender"]) == {"Bern", "Riga"}
 
 
 def test_a_new_edge_is_used_in_the_next_round_whatever_the_names_of_the_nodes():

@@ -67,11 +67,12 @@ def test_a_site_that_leaves_is_named_as_missing_from_the_pooled_data():
 @pytest.mark.slow
 def test_errors_and_ties_are_those_of_a_paired_test_over_the_seeds():
     graphs = {"path": PATH, "shifted": nx.path_graph(list("bacdfe"))}
-    single = [forecast(graphs, LOSSY | {"seeds": [seed]}) for seed in range(3)]
+    lossy = LOSSY | {"network.read_at": "end"}  # With `start`, these seeds give both graphs the same times.
+    single = [forecast(graphs, lossy | {"seeds": [seed]}) for seed in range(3)]
     assert "one seed cannot show" in single[0].answer
     assert single[0].frame()["time_to_target_error"].isna().all()
 
-    found = forecast(graphs, LOSSY | {"seeds": [0, 1, 2]})
+    found = forecast(graphs, lossy | {"seeds": [0, 1, 2]})
     assert "one seed" not in found.answer
     fastest = found.answer.splitlines()[0]
     assert "±" in fastest

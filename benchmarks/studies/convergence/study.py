@@ -37,11 +37,11 @@ GRAPHS = {
     "regular": {"generator": "regular", "arguments": {"n": PLAYERS, "d": 3}},
     "complete": {"generator": "complete", "arguments": {"n": PLAYERS}},
 }
-_POISSON = {"play.runner": "virtual", "network.compute.kind": "exponential", "network.read_at": "end"}
+_POISSON = {"play.runner": "virtual", "network.compute.kind": "exponential"}
 SCHEDULES = {
     "rounds": {"play.moves": 18},
-    "asynchronous": {**_POISSON, "play.moves": 20},
-    "lossy": {**_POISSON, "network.loss": 0.3, "play.moves": 28},
+    "asynchronous": {**_POISSON, "play.moves": 40},
+    "lossy": {**_POISSON, "network.loss": 0.3, "play.moves": 50},
 }
 _OTHERS = {"0": {"kind": "gaussian-mixture"}, "2": {"kind": "trees"}, "4": {"kind": "naive-bayes"}}
 MODELS: dict[str, dict[str, Any]] = {

@@ -82,21 +82,23 @@ def compare(network: str, mode: str, seed: int, rows: Any, graphs: dict[str, Any
 
     tuner = tuner_of(rows, settings)
     grid = tuner.grid(target, keeps_samples=False)
-    tuned = {}
+    found = {}
     for name, graph in graphs.items():
         links = nx.to_numpy_array(graph, range(len(graph)), weight=None).T > 0
         np.fill_diagonal(links, val=False)
-        candidates = grid.on_links(links)
-        if candidates[0].score.reaches:
-            tuned[name] = tuner.best(candidates, grid.goal, resizes=True)
-    times = {name: cost(tuned[name].run, target, "times") if name in tuned else math.inf for name in graphs}
-    best = tuned[min(times, key=times.__getitem__)]
+        found[name] = grid.on_links(links)
+    for_data = tuner.best(found.pop("data alone"), grid.goal, resizes=True)
+    overlay = tuner.best(min(found.values(), key=lambda candidates: candidates[0].rank), grid.goal, resizes=True)
+    best = min(for_data, overlay, key=lambda one: one.score)
 
     own_time, own_accuracy = in_play(rows, design.graph, design.settings, target)
     length = {"play.samples": best.candidate.samples, "play.moves": len(best.run.times) - 1}
     other_time, other_accuracy = in_play(rows, best.game.graph, design.settings | length, target)
-    overlay = min(times[name] for name in ("ring", "tree", "star"))
-    figures = cost(forecast.runs[0], target, "times"), times["data alone"], overlay, own_time, other_time
+    figures = (
+        *(cost(run, target, "times") for run in (forecast.runs[0], for_data.run, overlay.run)),
+        own_time,
+        other_time,
+    )
     sizes = design.settings["play.samples"], best.candidate.samples
     texts = [f"{value:.4g}" for value in (*figures, own_accuracy, other_accuracy, *sizes, seconds)]
     print(network, mode, seed, *texts, sep=",", flush=True)

@@ -40,6 +40,11 @@ from .sections.topology.timing import timing_of
 _FORECAST_PLAYERS = 800
 """The number of candidates that are forecast, times the number of players, but from 1 to 12."""
 
+_MOST_MOVES = 500_000
+"""The moves of all players with which a forecast ends, even if the target is still ahead."""
+
+_MOST_SLOWER = 2.0
+
 _SPARE_TIME = 1.05
 """The factor by which larger messages may delay a design."""
 
@@ -153,6 +158,8 @@ class Tuner:
         # Unlike models or random clocks may need more rows than the search expects.
         larger = [one for one in graphs[0] if one.samples > first.samples]
         shortlist = [first, *others[:2], *larger[:9:3], *others[2:]]
+        # A far slower candidate cannot win, and its forecast would take long.
+        shortlist = [one for one in shortlist if _duration(one) <= _MOST_SLOWER * _duration(first) or one is first]
         count = min(max(_FORECAST_PLAYERS // len(self._rows), 1), 12)
         played = [self.forecast(one, goal, resizes=resizes) for one in shortlist[:count]]
         return min(played, key=lambda one: one.score[:2])  # Of equal ones, the search has put the best first.
@@ -172,7 +179,7 @@ class Tuner:
         expected = goal.arrivals(candidate.distances)
         planned = max(expected, default=candidate.ticks) * pace.moves + spare
         for length in (planned, 2 * planned):
-            moves = int(min(length, goal.moves))
+            moves = int(min(length, goal.moves, _MOST_MOVES // len(self._rows)))
             run = expected_run(
                 game, linear, self._engine_on(graph), seed=self._experiment.seed, moves=moves, exact=True
             )
@@ -242,6 +249,10 @@ def graph_of(shares: csr_array, self_weight: float, players: Sequence[Hashable])
     graph.add_weighted_edges_from(((players[j], players[i], weight) for j, i, weight in edges), "alpha")
     keep_company(graph, isolated_players(graph))
     return graph
+
+
+def _duration(candidate: Candidate) -> float:
+    return candidate.cost_at(candidate.ticks, "time")
 
 
 def _covered_game(game: Game | FleetGame) -> Game:

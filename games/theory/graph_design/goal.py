@@ -10,7 +10,10 @@ from ...families.base import Array
 Objective = Literal["time", "bytes"]
 
 LEVELS = (1.0, 0.9, 0.8)
-"""The fractions of the target over which the cost is averaged, because real models stay above their forecast."""
+"""The fractions of the target that a graph should hold in the end, because real models stay above their forecast."""
+
+_TIMED_LEVELS = 2
+"""The number of these levels over which the cost is averaged."""
 
 
 class Score(NamedTuple):
@@ -18,7 +21,7 @@ class Score(NamedTuple):
 
     Arguments:
         missed: the number of `LEVELS` that are not held to the end.
-        cost: the mean of the objective over the other levels, or the final distance if all are missed.
+        cost: the mean of the objective over the first levels, or the final distance if all are missed.
         other_cost: the same mean of the bytes if the objective is the time, and vice versa.
     """
 
@@ -54,6 +57,8 @@ class Goal(NamedTuple):
         records = self.arrivals(distances)
         if not records:
             return Score(len(LEVELS), float(distances[-1]))
-        time, size = (float(f"{values[records].mean():.9g}") for values in (times, traffic))  # Ties must be exact.
+        time, size = (
+            float(f"{values[records[:_TIMED_LEVELS]].mean():.9g}") for values in (times, traffic)
+        )  # Ties must be exact.
         costs = (time, size) if self.objective == "time" else (size, time)
         return Score(len(LEVELS) - len(records), *costs)

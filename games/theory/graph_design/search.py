@@ -195,13 +195,20 @@ class Search:
             hops = in_ticks(grid.timing.hop_times(players[:, None], players, like.samples, limits), like.pace.tick)
         if like.pace.usual_hop == 1:  # Later rounds mix further.
             ends = ends[:1]
-        swapping = Swapping(grid.mixing.offsets, grid.rows, allowed, hops, limits, ends)
+        return self._best_of_tries(Swapping(grid.mixing.offsets, grid.rows, allowed, hops, limits, ends), links)
+
+    def _best_of_tries(self, swapping: Swapping, links: Links) -> Links:
         tries = max(min(_RESTARTED_PLAYERS // self._count, _MOST_REPEATS), 1)
         firsts = [links, *[np.zeros_like(links)] * (tries - 1)]
         return min((swapping.improved(first, _SWAP_STEPS) for first in firsts), key=swapping.loss_of)
 
     def _plain_graphs(self) -> Iterator[Links]:
-        """Yields the graphs that ignore the data and the network."""
+        """Yields graphs that ignore the network. They can win if its edges differ little."""
+        limits = Degrees.equal(self._count, min(self._limit, DEGREES[-1]))
+        if self._grid.is_thorough and self._grid.timing.mode == "asynchronous" and _can_swap(limits):
+            hops = np.ones(self._allowed.shape, np.int64)
+            swapping = Swapping(self._grid.mixing.offsets, self._grid.rows, self._allowed, hops, limits, [2])
+            yield self._best_of_tries(swapping, assigned_links(self._offsets, limits, self._allowed))
         if self._limit == self._widest and not self._is_complete:
             yield self._allowed
         if self._is_complete and self._grid.is_thorough:

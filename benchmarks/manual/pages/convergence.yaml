@@ -44,6 +44,17 @@ tables:
       | Fashion-MNIST | {mean(trials.rounds("fashion", "proposed")):.1} | {mean(trials.rounds("fashion", "random regular")):.1} | {mean(trials.rounds("fashion", "exponential")):.1} | {mean(trials.megabytes("fashion", "proposed")):.1} | {mean(trials.megabytes("fashion", "random regular")):.1} | {mean(trials.megabytes("fashion", "exponential")):.1} | {mean(trials.played_rounds("fashion", "proposed")):.1} | {mean(trials.played_rounds("fashion", "random regular")):.1} |
       | letters, dealt at random | {forecast-design-sites: mean(trials.rounds("alike", "proposed")):.1} | {forecast-design-sites: mean(trials.rounds("alike", "random regular")):.1} | {forecast-design-sites: mean(trials.rounds("alike", "exponential")):.1} | {forecast-design-sites: mean(trials.megabytes("alike", "proposed")):.1} | {forecast-design-sites: mean(trials.megabytes("alike", "random regular")):.1} | {forecast-design-sites: mean(trials.megabytes("alike", "exponential")):.1} |  |  |
       | 65 real schools | {forecast-design-sites: mean(trials.rounds("schools", "proposed")):.1} | {forecast-design-sites: mean(trials.rounds("schools", "random regular")):.1} | {forecast-design-sites: mean(trials.rounds("schools", "exponential")):.1} | {forecast-design-sites: mean(trials.megabytes("schools", "proposed")):.1} | {forecast-design-sites: mean(trials.megabytes("schools", "random regular")):.1} | {forecast-design-sites: mean(trials.megabytes("schools", "exponential")):.1} |  |  |
+  design-networks:
+    record: forecast-networks
+    text: |
+      | network and sites | rounds: design | for the data alone | asynchronous: design | for the data alone |
+      |---|---|---|---|---|
+      | Gaia, 11 | {1000 * mean(trials.played("gaia", "synchronous")):.0} | {1000 * mean(trials.played_baseline("gaia", "synchronous")):.0} | {1000 * mean(trials.played("gaia", "asynchronous")):.0} | {1000 * mean(trials.played_baseline("gaia", "asynchronous")):.0} |
+      | AWS, 22 | {1000 * mean(trials.played("aws", "synchronous")):.0} | {1000 * mean(trials.played_baseline("aws", "synchronous")):.0} | {1000 * mean(trials.played("aws", "asynchronous")):.0} | {1000 * mean(trials.played_baseline("aws", "asynchronous")):.0} |
+      | Géant, 40 | {1000 * mean(trials.played("geant", "synchronous")):.0} | {1000 * mean(trials.played_baseline("geant", "synchronous")):.0} | {1000 * mean(trials.played("geant", "asynchronous")):.0} | {1000 * mean(trials.played_baseline("geant", "asynchronous")):.0} |
+      | Exodus, 79 | {forecast-networks-isp: 1000 * mean(trials.played("exodus", "synchronous")):.0} | {forecast-networks-isp: 1000 * mean(trials.played_baseline("exodus", "synchronous")):.0} | {forecast-networks-isp: 1000 * mean(trials.played("exodus", "asynchronous")):.0} | {forecast-networks-isp: 1000 * mean(trials.played_baseline("exodus", "asynchronous")):.0} |
+      | Ebone, 87 | {forecast-networks-isp: 1000 * mean(trials.played("ebone", "synchronous")):.0} | {forecast-networks-isp: 1000 * mean(trials.played_baseline("ebone", "synchronous")):.0} | {forecast-networks-isp: 1000 * mean(trials.played("ebone", "asynchronous")):.0} | {forecast-networks-isp: 1000 * mean(trials.played_baseline("ebone", "asynchronous")):.0} |
+      | PlanetLab, 100 | {1000 * mean(trials.played("planetlab", "synchronous")):.0} | {1000 * mean(trials.played_baseline("planetlab", "synchronous")):.0} | {1000 * mean(trials.played("planetlab", "asynchronous")):.0} | {1000 * mean(trials.played_baseline("planetlab", "asynchronous")):.0} |
 figures:
   convergence-letters:
     - 'ring {-trials.rate("ring", "rounds"):.2}, asynchronous {-trials.rate("ring", "asynchronous"):.2}'
@@ -55,4 +66,6 @@ figures:
     - 'failed {sum(trials.failed_players("x")) + sum(trials.failed_players("y")) + sum(trials.failed_players("c3")) + sum(trials.failed_players("code")):.0}'
   nash-honest:
     - '{sum(trials.accused()):.0} accused'
+unrecorded:
+  python -m benchmarks.forecast.networks: 0.8 3.5
 constants: 30 15 0.2 0.3 0.8
